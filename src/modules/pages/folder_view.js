@@ -51,7 +51,7 @@ function showFolder() {
 
 function offerForFolder(folder) {
     if (past === null) {
-        offer('delete-folder', $('delete'), 'Delete all keys in it', deletionPlan(folder));
+        offer('delete-folder', $('delete'), 'Delete all keys in it', folderDeletionPlan(folder));
         return;
     }
     const label =

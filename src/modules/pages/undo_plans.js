@@ -1,5 +1,5 @@
-/* Makes the plans (see actions.js) that undo changes or delete a folder. This file is part of the script
- * in keys_page.html. */
+/* Makes the plans (see actions.js) that undo changes, or delete a key or folder. This file is part of
+ * the script in keys_page.html. */
 
 const PREVIEWED = 5; /* how many keys a confirmation dialog shows with their values */
 
@@ -173,23 +173,53 @@ function undoOfSelected(area) {
     );
 }
 
-/* Finds out what an undo could bring back after the deletion of a folder, as `del --prefix` does. The
+/* Finds out what an undo could bring back after a measured deletion (writes.js), as `del --prefix` does. The
  * cluster drops the deleted values within seconds if they exceed its history, and an undo leaves out the
  * keys with a lease. Returns {canBeUndone, warning}. */
-async function deletionLoss(folder) {
-    const {n, bytes, limit, leased} = await measureDeletion(folder);
-
+function deletionLoss({n, bytes, limit, leased}) {
     if (bytes > limit && leased.length < n) {
         return {
             canBeUndone: false,
-            warning: `This cannot be undone: the keys take ${sizeText(bytes)}, and the history has room for ${sizeText(limit)}.`,
+            warning: `This cannot be undone: the ${n === 1 ? 'key takes' : 'keys take'} ${sizeText(bytes)}, and the history has room for ${sizeText(limit)}.`,
         };
     }
     return {canBeUndone: leased.length < n, warning: leasedText(leased).trim()};
 }
 
+/* Returns the question before the deletion of an area with `n` keys, the first of which are `pairs`. The
+ * result is {question, canBeUndone}. */
+async function deletionQuestion(area, pairs, n) {
+    const isKey = area.key !== undefined;
+    const {canBeUndone, warning} = deletionLoss(await (isKey ? measureKey(pairs[0]) : measureFolder(area.folder)));
+    const writes = pairs.map(({key, value}) => ({key, today: value}));
+
+    return {
+        canBeUndone,
+        question: {
+            title: isKey ? 'Delete this key?' : 'Delete this folder?',
+            text: `${isKey ? shown(area.key) : `${plural(n, 'key')} below ${shown(area.folder)}`} will be deleted.`,
+            label: `Delete ${plural(n, 'key')}${canBeUndone ? '' : ' for good'}`,
+            preview: [make('p', 'warn', warning), previewList(writes, n)],
+        },
+    };
+}
+
+/* Returns a plan that deletes the key of `pair`, after it has shown it in a question. */
+const keyDeletionPlan = (pair) => ({
+    async prepare() {
+        showMessage('Reading what would change');
+        const {question, canBeUndone} = await deletionQuestion({key: pair.key}, [pair], 1);
+        const write = replacement(pair.key, pair, undefined);
+        const plan = keyPlan(write, ({last}) =>
+            canBeUndone ? showWritten(write, pair, last, 'Deleted.') : showResult(write, last, 'Deleted.'),
+        );
+
+        return {...plan, question};
+    },
+});
+
 /* Returns a plan that deletes the keys in a folder, after it has shown them in a question. */
-const deletionPlan = (folder) => ({
+const folderDeletionPlan = (folder) => ({
     async prepare() {
         showMessage('Reading what would change');
         const {
@@ -203,22 +233,11 @@ const deletionPlan = (folder) => ({
             showMessage(`There are no keys below ${shown(folder)}.`);
             return null;
         }
-        const {canBeUndone, warning} = await deletionLoss(folder);
+        const {question, canBeUndone} = await deletionQuestion({folder}, kvs.map(pairOf), n);
 
         return {
             deletion: {folder, asOf: Number(header.revision)},
-            question: {
-                title: 'Delete this folder?',
-                text: `${plural(n, 'key')} below ${shown(folder)} will be deleted.`,
-                label: `Delete ${plural(n, 'key')}${canBeUndone ? '' : ' for good'}`,
-                preview: [
-                    make('p', 'warn', warning),
-                    previewList(
-                        kvs.map(pairOf).map(({key, value}) => ({key, today: value})),
-                        n,
-                    ),
-                ],
-            },
+            question,
             conflict: `Somebody has written a key below ${shown(folder)} meanwhile`,
             onDone({since, last, nDeleted}) {
                 const back = undoPlan({folder}, {since, last}, {keys: [], when: 'before', title: 'Undo the deletion?'});

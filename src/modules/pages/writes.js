@@ -99,7 +99,7 @@ const BYTES_PER_KEY = 192; /* what a key takes besides its name and value (SPACE
 
 /* Measures what the deletion of a folder would remove: `n` keys that take `bytes`, of which those in
  * `leased` have a lease. An undo can bring back up to `limit` bytes. */
-async function measureDeletion(folder) {
+async function measureFolder(folder) {
     const answer = await list(folder, {'X-Search': '*', 'X-Sizes': 'true'});
     const limit = Number(answer.headers.get('X-Undo-Limit'));
     const leased = [];
@@ -116,6 +116,19 @@ async function measureDeletion(folder) {
         }
     }
     return {n, bytes, limit, leased};
+}
+
+/* Like measureFolder, for the key of one pair. The user may lack the right to list a prefix, so we get the
+ * limit from the check of an empty transaction. */
+async function measureKey({key, value, lease}) {
+    const {undo_max: tooMuch} = await call('kv/large-txn/check');
+
+    return {
+        n: 1,
+        bytes: BYTES_PER_KEY + key.length + value.length,
+        limit: Number(tooMuch) - 1,
+        leased: lease === '0' ? [] : [{key}],
+    };
 }
 
 /* --- the node's undo --- */

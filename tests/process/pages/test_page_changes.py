@@ -10,6 +10,8 @@ from tests.lib.python.archives import text_of
 from tests.lib.python.changes_page import STOP_THE_AXIS, ChangesPage
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.commands import client_url, command
+from tests.lib.python.keys_page import QUICK_LOGINS
+from tests.lib.python.users import enable_users
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -139,6 +141,43 @@ class Times(ChangesPage):
         self.assertEqual(self.text("#message"), "")
         self.go("1m")
         wait_for(lambda: "noon" not in self.text("section:has(#go)"), "the error to go")
+
+
+class KeyDeletion(ChangesPage):
+    def make_cluster(self):
+        return TimedCluster(1, {**QUICK_LOGINS, "history_bytes": 1 << 20})
+
+    def test_question_says_what_cannot_be_undone(self):
+        """The user may access only these keys. /k is not judged by the keys that begin with its name."""
+        self.node.put("/k", "v")
+        self.node.put("/k-large", "x" * 1200000)
+        self.node.put("/k-lock", "v", headers={"X-TTL": "600"})
+        self.add_user("anna", "/k", "/k-large", "/k-lock")
+        enable_users(self.node)
+        self.open()
+        self.log_in("anna")
+        for key, warning, label, message in (
+            ("/k", "", "Delete 1 key", "Deleted. Undo (creates 1 key)"),
+            (
+                "/k-large",
+                "This cannot be undone: the key takes 1.1 MiB, and the history has room for 512.0 KiB.",
+                "Delete 1 key for good",
+                "Deleted.",
+            ),
+            (
+                "/k-lock",
+                "An undo does not restore locks and other keys that expire: /k-lock.",
+                "Delete 1 key for good",
+                "Deleted.",
+            ),
+        ):
+            self.choose(key)
+            self.wait_texts("#title", key)
+            self.click("#delete")
+            self.wait_text("#asked", key)
+            self.assertEqual((self.text("#question .warn"), self.text("#question button")), (warning, label))
+            self.confirm()
+            self.wait_texts("#message", message)
 
 
 class FolderDeletion(ChangesPage):
