@@ -16,6 +16,10 @@ const urlWord = (url) => (/^[\w.:/-]+$/.test(url) ? url : quoted(url));
 /* We pass only the user name, so that the command prompts for the password. */
 const userOption = (name) => (login === null ? '' : ` ${name} ${quoted(fromText(login.user || 'token'))}`);
 
+/* A cluster with TLS has its own CA, which our commands write to ca.pem (docs/secure.md). An address with a
+ * path or without a port is that of a proxy, whose certificate does not come from that CA. */
+const CA_OPTION = /^https:\/\/[^/]+:\d+$/.test(root) ? ' --cacert ca.pem' : '';
+
 function curlOf({key, folder}) {
     const at = past === null ? '' : ` -H 'X-Revision: ${past.revision}'`;
 
@@ -24,14 +28,14 @@ function curlOf({key, folder}) {
             ...(key === undefined ? rangeOf(folder) : {key: btoa(key)}),
             ...(past === null ? {} : {revision: past.revision}),
         };
-        return `curl ${quoted(`${root}/v3/kv/range`)} -d '${JSON.stringify(range)}'${userOption('-u')}`;
+        return `curl${CA_OPTION} ${quoted(`${root}/v3/kv/range`)} -d '${JSON.stringify(range)}'${userOption('-u')}`;
     }
-    return `curl ${quoted(root + (key ?? folder))}${folder === undefined ? '' : " -H 'Accept: application/x-ndjson'"}${at}${userOption('-u')}`;
+    return `curl${CA_OPTION} ${quoted(root + (key ?? folder))}${folder === undefined ? '' : " -H 'Accept: application/x-ndjson'"}${at}${userOption('-u')}`;
 }
 
 function etcdctlOf({key, folder}) {
     return (
-        `etcdctl --endpoints=${urlWord(location.origin)}${userOption('--user')} get ${folder === undefined ? '' : '--prefix '}` +
+        `etcdctl --endpoints=${urlWord(location.origin)}${CA_OPTION}${userOption('--user')} get ${folder === undefined ? '' : '--prefix '}` +
         `${past === null ? '' : `--rev=${past.revision} `}-- ${quoted(key ?? folder)}`
     );
 }

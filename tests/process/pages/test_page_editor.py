@@ -1,8 +1,16 @@
 """The editor on the page of the keys says whether its text is saved, and why a write has failed."""
 
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import time
+
 import pytest
 
 from tests.lib.python.changes_page import ChangesPage
+from tests.lib.python.keys_page import PASSWORD
 from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
@@ -74,6 +82,33 @@ class Editor(ChangesPage):
         self.press("Cancel")
         self.wait_text("#message", "Nothing was changed.")
         self.assertEqual(self.node.get("/k").body, b"one")
+
+    def test_time_of_the_last_write(self):
+        def save():
+            self.fill("#value", "two")
+            self.click("#save")
+
+        self.edit("/k", "one")
+        for version, write in enumerate((save, lambda: self.node.put("/k", "three")), 2):
+            second = self.next_second()
+            write()
+            self.wait_text("#facts", "version %d" % version)
+            written = wait_for(lambda: re.match(r"\d\d:\d\d:\d\d", self.text("#facts dd")), "the time")[0]
+            seconds = range(second, int(self.cluster.now()) + 1)
+            self.assertIn(written, [time.strftime("%H:%M:%S", time.localtime(s)) for s in seconds])
+
+    @pytest.mark.needs("etcdctl")
+    def test_copied_commands_work_with_secret(self):
+        self.edit("/k", "one")
+        folder = tempfile.mkdtemp(dir=self.cluster.dir)
+        shutil.copy(self.cluster.secret.ca, os.path.join(folder, "ca.pem"))
+        for button, output in (("#curl", "one"), ("#etcdctl", "/k\none\n")):
+            self.click(button)
+            command = self.text("#command").replace("'admin'", "'admin:%s'" % PASSWORD)  # else it would ask
+            done = subprocess.run(
+                ["bash", "-c", command], cwd=folder, capture_output=True, text=True, timeout=60, check=False
+            )
+            self.assertEqual(done.stdout, output, done.stderr)
 
     def test_emptied_file(self):
         self.node.put("/k", "a line\n")
