@@ -120,7 +120,7 @@ async function isConfirmed({title, text, preview = [], label, refused = 'Nothing
     );
     dialog.showModal();
     showMessage('');
-    yes.focus();
+    no.focus(); /* a stray Enter must not write */
     const agrees = await new Promise((answer) => {
         yes.onclick = () => answer(true);
         no.onclick = dialog.oncancel = () => answer(false);
@@ -143,7 +143,8 @@ $('question').addEventListener('keydown', (event) => event.stopPropagation());
  *
  * A write takes a few milliseconds, so it is over before the second click of a double click. That click
  * would hit whatever is under the pointer by then, such as "Undo", or the button of a dialog. So we drop
- * a press that repeats the previous one, if either is on an element with the attribute data-action.
+ * a press that repeats the previous one, if it is on an *action*: a button of a dialog, or an element with
+ * the attribute data-action. After an action, we also drop a repeated click or a held key anywhere else.
  * A press counts as new once the user has moved the pointer, used another key, or paused. */
 
 const REPEAT_MS = 1000; /* Windows allows up to 900 ms between the clicks; the default is 500 ms */
@@ -154,7 +155,8 @@ const isDropped = () => press.isRepeat && press.isGuarded;
 
 /* Records a press. `how` is the name of the key, or 'pointer'. */
 function notePress({timeStamp: at, clientX: x = 0, clientY: y = 0, repeat = false, target}, how) {
-    const isOnAction = target instanceof Element && target.closest('[data-action]') !== null;
+    const isOnAction = target instanceof Element && target.closest('[data-action], dialog button') !== null;
+    const isStray = (how === 'pointer' || repeat) && (press.isOnAction || isDropped());
 
     press = {
         how,
@@ -165,7 +167,7 @@ function notePress({timeStamp: at, clientX: x = 0, clientY: y = 0, repeat = fals
         isRepeat:
             how === press.how &&
             (repeat || (at - press.at < REPEAT_MS && Math.hypot(x - press.x, y - press.y) < REPEAT_PIXELS)),
-        isGuarded: isOnAction || press.isOnAction || isDropped(),
+        isGuarded: isOnAction || isStray,
     };
 }
 

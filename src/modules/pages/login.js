@@ -17,6 +17,8 @@
 const LOGIN_ITEM = `login at ${root}`;
 /* Set in sessionStorage if the node has not confirmed a logout, so that the next page can say so. */
 const UNCONFIRMED_ITEM = `unconfirmed logout at ${root}`;
+/* Set in sessionStorage if the page is loaded anew from the form, so that the next page takes the focus. */
+const FOCUS_ITEM = `focus at ${root}`;
 
 /** @typedef {'sessionStorage' | 'localStorage'} StorageName */
 
@@ -135,6 +137,7 @@ loginStyle.replaceSync(`
     #login button { margin: 8px 10px 0 0; }
     #submit:enabled { background: var(--accent); border-color: var(--accent); color: var(--card); font-weight: 650; }
     [data-login=needed] :is(main, #pause), :is([data-login=ended], [data-login=leaving]) > :not(#login) { display: none; }
+    main:focus-visible { outline: none; }
     #unconfirmed { max-width: 440px; margin: 24px auto 0; padding: 12px 20px; color: var(--warn); background: var(--card);
                    border: 1px solid var(--warn); border-radius: 12px; }
     @media (max-width: 760px) {
@@ -204,6 +207,14 @@ document.querySelector('main').before(
 );
 
 writeItem('sessionStorage', null, UNCONFIRMED_ITEM);
+
+/* When the form goes, the keyboard continues at the content, and not at the top of the page. */
+const focusContent = () => Object.assign(document.querySelector('main'), {tabIndex: -1}).focus({preventScroll: true});
+
+if (readItem('sessionStorage', FOCUS_ITEM)) {
+    writeItem('sessionStorage', null, FOCUS_ITEM);
+    focusContent();
+}
 
 function identityWords({kind, name, can_log_in: canLogIn}) {
     if (kind === 'none') {
@@ -283,6 +294,8 @@ function formWords() {
 }
 
 function showForm(reason) {
+    const wasShown = formReason !== null;
+
     formReason = reason;
     document.body.dataset.login = reason ?? '';
     $('login').hidden = reason === null;
@@ -293,6 +306,8 @@ function showForm(reason) {
         document.querySelector('dialog')?.close(); /* an open one would block the form */
         drawForm();
         checkForView().catch(() => {});
+    } else if (wasShown) {
+        focusContent();
     }
 }
 
@@ -328,6 +343,7 @@ let isLeaving = false;
 /* Drops all that the page holds. A pass opens only the tab Cluster, so we then go there. */
 function loadAnew(hasNewPass = false) {
     isLeaving = true;
+    writeItem('sessionStorage', formReason !== null || null, FOCUS_ITEM);
     document.documentElement.hidden = true;
     hasNewPass && !isClusterTab ? location.replace(CLUSTER_TAB + location.hash) : location.reload();
 }

@@ -10,6 +10,8 @@ from tests.lib.python.waiting import wait_for
 
 pytestmark = pytest.mark.slow
 
+ENTER = {"type": "keyDown", "key": "Enter", "windowsVirtualKeyCode": 13, "text": "\r"}
+
 
 class Focus(ChangesPage):
     def setUp(self):
@@ -28,7 +30,7 @@ class Focus(ChangesPage):
         """Press Enter on an element. The Shift before it tells the page that this is no repeated press."""
         self.focus(selector)
         self.browser.call("Input.dispatchKeyEvent", type="keyDown", key="Shift")
-        self.browser.call("Input.dispatchKeyEvent", type="keyDown", key="Enter", windowsVirtualKeyCode=13, text="\r")
+        self.browser.call("Input.dispatchKeyEvent", **ENTER)
 
     def check_focus(self, selector, text=""):
         """Check the focus after the next frame, in which the browser takes it from hidden elements."""
@@ -48,6 +50,16 @@ class Focus(ChangesPage):
         self.enter("#message button")
         self.wait_text("#message", "Undone.")
         self.check_focus("#message")
+        # A screen reader moves the focus without a key, so this Enter directly follows the last one.
+        self.focus("#history")
+        self.browser.call("Input.dispatchKeyEvent", **ENTER)
+        self.wait_texts("#history", "Edit")
+
+    def test_question_begins_at_cancel(self):
+        self.open("#key=/a")
+        self.enter("#delete")
+        self.wait_text("#asked", "/a")
+        self.check_focus("#question button", "Cancel")
 
     def test_author_and_undo(self):
         self.open("#at=" + text_of(self.begin))
@@ -83,7 +95,7 @@ class Focus(ChangesPage):
         self.wait_text("#authors", "admin")
         self.check_focus("#authors button", "ben")
 
-    def test_wrong_password(self):
+    def test_login(self):
         self.browser.call("Page.close")
         self.new_tab(is_logged_in=False)
         self.open()
@@ -91,3 +103,13 @@ class Focus(ChangesPage):
         self.enter("#submit")
         wait_for(lambda: self.text("#refused"), "the refusal")
         self.check_focus("#password")
+        self.log_in("anna")
+        self.wait_rows("/a", "/b")
+        self.check_focus("main")
+
+        # After this login, the page is not loaded anew.
+        self.node.call("auth/user/changepw", name="anna", password="another")
+        self.click("#tree li")
+        self.try_login("anna", "another")
+        wait_for(lambda: self.is_shown("main"), "the page")
+        self.check_focus("main")
