@@ -45,6 +45,25 @@ function keptLogin() {
     return kept?.id === undefined || kept.id === readItem('localStorage') ? kept : null;
 }
 
+const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
+
+const PASS_FIELDS = {Accept: 'application/vnd.raftexample.pass+json'};
+
+/* Asks this node to end a pass. `keepalive` lets the request outlast the page. */
+const endPass = (pass) =>
+    fetchPlain('/', {method: 'DELETE', headers: {...PASS_FIELDS, ...loginFields(pass)}, keepalive: true});
+
+/* Keeps `next` in place of the kept login. If that was a pass, we end it now, because a later logout
+ * would no longer know it. */
+function replaceKeptLogin(next) {
+    const kept = keptLogin();
+
+    if (kept?.isPass && kept.token !== next?.token) {
+        endPass(kept.token).catch(() => {});
+    }
+    writeItem('sessionStorage', next);
+}
+
 const LINK_WITH_TOKEN = /^#token=([0-9a-f]+)$/;
 const withoutPlace = () => location.pathname + location.search;
 
@@ -61,12 +80,10 @@ function loginOfLink() {
     return {token, user: 'view', person: 'view'};
 }
 
-/* The login that we send, as {id, token, user, person}, or null. `user` is the name that was typed.
- * `person` is the same for two logins of the same user. */
+/* The login that we send, as {id, token, user, person, isPass}, or null. `user` is the name that was
+ * typed. `person` is the same for two logins of the same user. */
 let login = loginOfLink() ?? keptLogin();
-writeItem('sessionStorage', login);
-
-const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
+replaceKeptLogin(login);
 
 /* Who the node takes us for (src/modules/auth/module.c), or null until it has said so. */
 let identity = null;
@@ -254,11 +271,12 @@ function formWords() {
         ];
     }
     if (hasLoginEnded()) {
+        const restart = login.isPass ? ' this node has restarted,' : '';
         return [
             'Your login has ended',
             hasEdits()
                 ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
-                : 'It has expired, or an administrator has changed it.',
+                : `It has expired,${restart} or an administrator has changed it.`,
             'Log out',
         ];
     }
@@ -358,7 +376,7 @@ addEventListener('beforeunload', (event) => {
  * belongs to the same person. A page without a login has no secrets, so it also stays if a reload would
  * lose an edit or the login. We then send the event "login" to the window. */
 function takeLogin(next) {
-    writeItem('sessionStorage', next);
+    replaceKeptLogin(next);
     const isVisitor = login === null && identity?.kind === 'none';
 
     if (next === null || !(next.person === login?.person || (isVisitor && (hasEdits() || keptLogin() === null)))) {
@@ -492,7 +510,6 @@ async function identityOfNew(token) {
 
 const LOGIN_MS = 60000;
 const MAJORITY_MS = 2500; /* how long we wait for a majority; an election takes less */
-const PASS_FIELDS = {Accept: 'application/vnd.raftexample.pass+json'};
 const CORRUPT = 15; /* the status of gRPC with which a member that has this alarm refuses */
 
 /* Asks the cluster for a token. Returns {token}, or {refusal, isFinal}. A refusal is final unless it is
@@ -561,7 +578,7 @@ async function logIn(user, password) {
 
     if (pass !== undefined) {
         /* It gets no id, because it would be of no use to the tab Keys in another window. */
-        writeItem('sessionStorage', {token: pass, user, person: `pass of ${user}`});
+        replaceKeptLogin({token: pass, user, person: `pass of ${user}`, isPass: true});
         loadAnew(true);
         return;
     }
@@ -576,7 +593,7 @@ async function logIn(user, password) {
  * outlast the page. */
 async function endSession() {
     const answer = await (identity.kind === 'pass'
-        ? fetchPlain('/', {method: 'DELETE', headers: {...PASS_FIELDS, ...loginFields()}, keepalive: true})
+        ? endPass(login.token)
         : fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}));
 
     return answer.ok || answer.status === 401;
@@ -608,7 +625,7 @@ $('login').addEventListener('submit', async (event) => {
     await logIn($('user').value, $('password').value).catch((error) => {
         setText(
             $('refused'),
-            error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message,
+            error instanceof TypeError || error.name === 'TimeoutError' ? 'This node did not answer.' : error.message,
         );
         $('password').focus(); /* the disabled button has lost the focus */
     });

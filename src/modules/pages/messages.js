@@ -16,12 +16,13 @@ function showMessage(text, style = '') {
 const isDenial = (error) => error.status === 403;
 
 /* Says why a request has failed, as a sentence without its full stop. We avoid the words of the browser
- * and of etcd's API, such as "Failed to fetch". */
+ * and of etcd's API, such as "Failed to fetch". The sentence may still be there when the node is back, so
+ * it tells of the past. */
 function errorText(error) {
     const text = error.message.replace('etcdserver: ', '');
 
     if (error instanceof TypeError || error.name === 'TimeoutError') {
-        return 'This node does not answer';
+        return 'This node did not answer';
     }
     if (error.isCompacted) {
         return 'This node has forgotten the values of that time';

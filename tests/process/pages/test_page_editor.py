@@ -150,9 +150,9 @@ class Editor(ChangesPage):
         self.wait_text("#message", "The cluster has not answered in time. It may have been written")
         self.node.kill()
         self.click("#save")
-        self.wait_text("#message", "This node does not answer. It may have been written")
+        self.wait_text("#message", "This node did not answer. It may have been written")
         self.choose("/k")
-        self.wait_texts("#message", "This node does not answer.")
+        self.wait_texts("#message", "This node did not answer.")
 
     def test_buttons_do_not_cover_a_conflict_on_a_phone(self):
         self.browser.resize(390, 600)

@@ -26,6 +26,9 @@ class Outage(Page):
         headers = {"Accept": "application/vnd.raftexample.cluster+json", "Authorization": "Bearer " + token}
         return self.node.get("/", headers=headers).status
 
+    def wait_ended(self, token):
+        wait_for(lambda: self.status_with(token) == 401, "the end of the pass")
+
     def kept_token(self):
         kept = self.browser.run("sessionStorage[`login at ${location.origin}`]")
         return json.loads(kept)["token"]
@@ -46,6 +49,7 @@ class Outage(Page):
         self.wait_text("#verdict", "No majority")
         self.assertEqual(self.browser.run("location.search"), "?cluster")
         self.wait_text("#identity", "Logged in as admin, for the tab Cluster only")
+        first = self.kept_token()
 
         for node in self.cluster.nodes[1:]:
             node.start()
@@ -56,6 +60,29 @@ class Outage(Page):
         self.assertNotIn("salary", self.browser.run("document.querySelector('main').textContent"))
         self.log_in(ADMIN)
         self.wait_rows("/salary")
+        self.wait_ended(first)
+
+    def test_life_of_a_pass_with_secret(self):
+        self.node.put("/salary", "top")
+        self.lose_majority()
+        self.open()
+        self.log_in(ADMIN)
+        self.wait_text("#verdict", "No majority")
+        first = self.kept_token()
+        self.browser.follow("#keys")
+        self.wait_text("#login-title", "Log in again to see the keys")
+        self.wait_text("#verdict", "No majority")
+        self.assertNotIn("shows the keys", self.visible_text())
+
+        self.log_in(ADMIN)
+        self.wait_text("#verdict", "No majority")
+        self.wait_ended(first)
+        self.assertEqual(self.status_with(self.kept_token()), 200)
+
+        self.node.kill()
+        self.node.start()
+        self.wait_text("#login-title", "Your login has ended")
+        self.assertIn("this node has restarted", self.text("#login-reason"))
 
     def test_login_at_a_corrupt_member_with_secret(self):
         set_alarm(self.cluster.nodes[1], "CORRUPT", self.node.status()["id"], True)
