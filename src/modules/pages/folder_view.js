@@ -32,9 +32,13 @@ function showTransaction(revision) {
         {keys, when: 'before this write', title: 'Undo this write?'},
     );
     const origin = (second > 0 ? ` at ${timeText(second)}` : '') + (by === '' ? '' : ` by ${by}`);
+    const isNew = $('restore').hidden;
 
     setText($('about'), `Written together${origin}, as revision ${count(revision)}: ${effectCounts(all)}`);
     offer('undo-transaction', $('restore'), `Undo only this write of ${plural(keys.length, 'key')}`, plan);
+    if (isNew) {
+        requestAnimationFrame(showDetails); /* by then, the list above has its rows */
+    }
 }
 
 /* Shows the size of the chosen folder, and the button that writes to it. */

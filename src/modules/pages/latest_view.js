@@ -20,7 +20,7 @@ function openLatest(row) {
         void goTo(second, second + 1);
     } else {
         chosen = {key, asOf: 0};
-        void goTo(second);
+        void goTo(second).then(showDetails);
     }
 }
 

@@ -180,6 +180,25 @@ class KeyDeletion(ChangesPage):
             self.wait_texts("#message", message)
 
 
+class Phone(ChangesPage):
+    def test_undo_of_an_import_comes_into_sight(self):
+        self.browser.resize(390, 800)
+        self.node.call("kv/txn", success=[{"request_put": {"key": b"/%02d" % i, "value": b"v"}} for i in range(50)])
+        self.next_second()
+        self.open()
+        is_in_sight = """(() => {
+            const {top, bottom} = document.querySelector('#restore').getBoundingClientRect();
+            return top > 0 && bottom <= innerHeight;
+        })()"""
+        # The second tap closes the group, and the third opens it again.
+        for row in ("#latest button", "#changes button", "#changes button"):
+            self.wait_text(row, "50 keys")
+            self.browser.run("scrollTo(0, 0)")
+            self.click(row)
+            self.wait_texts("#restore", "Undo only this write of 50 keys")
+            wait_for(lambda: self.browser.run(is_in_sight), "the button to be in sight")
+
+
 class FolderDeletion(ChangesPage):
     def make_cluster(self):
         return TimedCluster(1, {"history_bytes": 4 << 20})
