@@ -74,7 +74,9 @@ class Sources(unittest.TestCase):
     def test_every_write_comes_from_an_offered_plan(self):
         """Otherwise EveryButton would not notice a new button."""
         writes = r"request_put|request_delete|kv/put|deleterange|large-txn|X-Undo|'PUT'|'DELETE', |http\('POST'"
-        self.assertEqual(list(count_in_scripts(writes)), ["writes.js"])
+        found = count_in_scripts(writes)
+        self.assertEqual(found.pop("login.js"), 1)  # it ends a pass, and writes no key
+        self.assertEqual(list(found), ["writes.js"])
         self.assertEqual(list(count_in_scripts(r"\b(writeKeys|deleteKeys|undoInParts|requestUndo)\b")), ["writes.js"])
         self.assertEqual(count_in_scripts(r"\bsendPlan\b"), {"writes.js": 1, "actions.js": 1})
         self.assertEqual(count_in_scripts(r"\bcarryOut\b"), {"actions.js": 2})
