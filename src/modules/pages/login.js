@@ -17,6 +17,8 @@
 const LOGIN_ITEM = `login at ${root}`;
 /* Set in sessionStorage if the node has not confirmed a logout, so that the next page can say so. */
 const UNCONFIRMED_ITEM = `unconfirmed logout at ${root}`;
+/* Set in sessionStorage if the page is loaded anew from the form, so that the next page takes the focus. */
+const FOCUS_ITEM = `focus at ${root}`;
 
 /** @typedef {'sessionStorage' | 'localStorage'} StorageName */
 
@@ -43,6 +45,25 @@ function keptLogin() {
     return kept?.id === undefined || kept.id === readItem('localStorage') ? kept : null;
 }
 
+const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
+
+const PASS_FIELDS = {Accept: 'application/vnd.raftexample.pass+json'};
+
+/* Asks this node to end a pass. `keepalive` lets the request outlast the page. */
+const endPass = (pass) =>
+    fetchPlain('/', {method: 'DELETE', headers: {...PASS_FIELDS, ...loginFields(pass)}, keepalive: true});
+
+/* Keeps `next` in place of the kept login. If that was a pass, we end it now, because a later logout
+ * would no longer know it. */
+function replaceKeptLogin(next) {
+    const kept = keptLogin();
+
+    if (kept?.isPass && kept.token !== next?.token) {
+        endPass(kept.token).catch(() => {});
+    }
+    writeItem('sessionStorage', next);
+}
+
 const LINK_WITH_TOKEN = /^#token=([0-9a-f]+)$/;
 const withoutPlace = () => location.pathname + location.search;
 
@@ -59,12 +80,10 @@ function loginOfLink() {
     return {token, user: 'view', person: 'view'};
 }
 
-/* The login that we send, as {id, token, user, person}, or null. `user` is the name that was typed.
- * `person` is the same for two logins of the same user. */
+/* The login that we send, as {id, token, user, person, isPass}, or null. `user` is the name that was
+ * typed. `person` is the same for two logins of the same user. */
 let login = loginOfLink() ?? keptLogin();
-writeItem('sessionStorage', login);
-
-const loginFields = (token = login?.token) => (token === undefined ? {} : {Authorization: `Bearer ${token}`});
+replaceKeptLogin(login);
 
 /* Who the node takes us for (src/modules/auth/module.c), or null until it has said so. */
 let identity = null;
@@ -135,6 +154,7 @@ loginStyle.replaceSync(`
     #login button { margin: 8px 10px 0 0; }
     #submit:enabled { background: var(--accent); border-color: var(--accent); color: var(--card); font-weight: 650; }
     [data-login=needed] :is(main, #pause), :is([data-login=ended], [data-login=leaving]) > :not(#login) { display: none; }
+    main:focus-visible { outline: none; }
     #unconfirmed { max-width: 440px; margin: 24px auto 0; padding: 12px 20px; color: var(--warn); background: var(--card);
                    border: 1px solid var(--warn); border-radius: 12px; }
     @media (max-width: 760px) {
@@ -205,6 +225,14 @@ document.querySelector('main').before(
 
 writeItem('sessionStorage', null, UNCONFIRMED_ITEM);
 
+/* When the form goes, the keyboard continues at the content, and not at the top of the page. */
+const focusContent = () => Object.assign(document.querySelector('main'), {tabIndex: -1}).focus({preventScroll: true});
+
+if (readItem('sessionStorage', FOCUS_ITEM)) {
+    writeItem('sessionStorage', null, FOCUS_ITEM);
+    focusContent();
+}
+
 function identityWords({kind, name, can_log_in: canLogIn}) {
     if (kind === 'none') {
         return [canLogIn ? 'Not logged in' : 'No login needed'];
@@ -243,11 +271,12 @@ function formWords() {
         ];
     }
     if (hasLoginEnded()) {
+        const restart = login.isPass ? ' this node has restarted,' : '';
         return [
             'Your login has ended',
             hasEdits()
                 ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
-                : 'It has expired, or an administrator has changed it.',
+                : `It has expired,${restart} or an administrator has changed it.`,
             'Log out',
         ];
     }
@@ -283,6 +312,8 @@ function formWords() {
 }
 
 function showForm(reason) {
+    const wasShown = formReason !== null;
+
     formReason = reason;
     document.body.dataset.login = reason ?? '';
     $('login').hidden = reason === null;
@@ -293,6 +324,8 @@ function showForm(reason) {
         document.querySelector('dialog')?.close(); /* an open one would block the form */
         drawForm();
         checkForView().catch(() => {});
+    } else if (wasShown) {
+        focusContent();
     }
 }
 
@@ -328,6 +361,7 @@ let isLeaving = false;
 /* Drops all that the page holds. A pass opens only the tab Cluster, so we then go there. */
 function loadAnew(hasNewPass = false) {
     isLeaving = true;
+    writeItem('sessionStorage', formReason !== null || null, FOCUS_ITEM);
     document.documentElement.hidden = true;
     hasNewPass && !isClusterTab ? location.replace(CLUSTER_TAB + location.hash) : location.reload();
 }
@@ -342,7 +376,7 @@ addEventListener('beforeunload', (event) => {
  * belongs to the same person. A page without a login has no secrets, so it also stays if a reload would
  * lose an edit or the login. We then send the event "login" to the window. */
 function takeLogin(next) {
-    writeItem('sessionStorage', next);
+    replaceKeptLogin(next);
     const isVisitor = login === null && identity?.kind === 'none';
 
     if (next === null || !(next.person === login?.person || (isVisitor && (hasEdits() || keptLogin() === null)))) {
@@ -476,7 +510,6 @@ async function identityOfNew(token) {
 
 const LOGIN_MS = 60000;
 const MAJORITY_MS = 2500; /* how long we wait for a majority; an election takes less */
-const PASS_FIELDS = {Accept: 'application/vnd.raftexample.pass+json'};
 const CORRUPT = 15; /* the status of gRPC with which a member that has this alarm refuses */
 
 /* Asks the cluster for a token. Returns {token}, or {refusal, isFinal}. A refusal is final unless it is
@@ -545,7 +578,7 @@ async function logIn(user, password) {
 
     if (pass !== undefined) {
         /* It gets no id, because it would be of no use to the tab Keys in another window. */
-        writeItem('sessionStorage', {token: pass, user, person: `pass of ${user}`});
+        replaceKeptLogin({token: pass, user, person: `pass of ${user}`, isPass: true});
         loadAnew(true);
         return;
     }
@@ -560,7 +593,7 @@ async function logIn(user, password) {
  * outlast the page. */
 async function endSession() {
     const answer = await (identity.kind === 'pass'
-        ? fetchPlain('/', {method: 'DELETE', headers: {...PASS_FIELDS, ...loginFields()}, keepalive: true})
+        ? endPass(login.token)
         : fetchPlain('/v3/auth/logout', {method: 'POST', body: '{}', headers: loginFields(), keepalive: true}));
 
     return answer.ok || answer.status === 401;
@@ -592,7 +625,7 @@ $('login').addEventListener('submit', async (event) => {
     await logIn($('user').value, $('password').value).catch((error) => {
         setText(
             $('refused'),
-            error instanceof TypeError || error.name === 'TimeoutError' ? 'This node does not answer.' : error.message,
+            error instanceof TypeError || error.name === 'TimeoutError' ? 'This node did not answer.' : error.message,
         );
         $('password').focus(); /* the disabled button has lost the focus */
     });
