@@ -6,8 +6,6 @@
 
 #include "src/base/text.h"
 
-#define SHOWN_BYTES ((size_t)60) /* we print at most this much of a value */
-
 /* --- spans of time --- */
 
 static bool is_good_base(const struct run_file *file)
@@ -119,9 +117,12 @@ void run_print_members(const struct run *run, struct buf *b)
     }
 }
 
+/* Append the key and the time of the run's last change. We never print the
+ * value. It may be a secret, and this text goes to stderr and so into logs. */
 static void print_last_change(struct catalog *c, const struct run *run,
-                              struct buf *b)
+                              struct time_zone zone, struct buf *b)
 {
+    char time[TIME_TEXT_ZONE_SIZE];
     size_t start = b->len;
 
     for (size_t i = run->files.n; b->len == start && i-- > 0;) {
@@ -139,9 +140,10 @@ static void print_last_change(struct catalog *c, const struct run *run,
                 b->len = start;
                 buf_append_str(b, ", last change: ");
                 text_put_quoted(b, l.pair.key);
-                buf_append_byte(b, ' ');
-                l.pair.value.len = min_size(l.pair.value.len, SHOWN_BYTES);
-                text_put_quoted(b, l.pair.value);
+                if (l.second != 0) {
+                    buf_printf(b, " at %s",
+                               time_text_print_in(l.second, zone, time));
+                }
             }
         }
         catalog_close_file(c, run->files.items[i].source, &lines);
@@ -168,7 +170,7 @@ void run_print(const struct runs *all, const struct run *run,
      * other runs, we print the last change to tell them apart. */
     for (const struct run *r = all->items; r < all->items + all->n; r++) {
         if (r != run && r->cluster_index == run->cluster_index) {
-            print_last_change(all->catalog, run, b);
+            print_last_change(all->catalog, run, zone, b);
             break;
         }
     }

@@ -319,6 +319,9 @@ class Archive(unittest.TestCase):
                 c[1].put("/k", b"bad")
                 wait_archived(c[1])
                 self.assertEqual(c[1].stop(), 0)
+            for name in ("export", "changes"):
+                said = command(name, archive, "/other/", status=1)
+                self.assertEqual(len(re.findall(r'last change: "/end" at [^ ]+:$', said, re.M)), 2, said)
             for disk in disks:
                 run_on(disk)
                 command("undo", client_url(c[1]), "/k", "--to", good, "--from", archive, "--yes")

@@ -288,7 +288,7 @@ TEST(test_a_copy_of_a_machine)
     refuse("ar", last, 2);
     assert_string_equal(got.choices[0].dir, "ar/" SHOP "/1");
     assert_string_equal(got.choices[1].dir, "ar/" SHOP "/1-2");
-    assert_non_null(strstr(got.choices[1].text, "last change: \"/b\" \"1\""));
+    assert_contains(got.choices[1].text, "last change: \"/b\" at ");
     expect("ar/" SHOP "/1", last, "real");
     expect("ar/" SHOP "/1-2", last, "copy");
 }
