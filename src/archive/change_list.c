@@ -87,7 +87,7 @@ static void on_change(void *arg, const struct kv_change *c,
 {
     struct change_list *list = arg;
     const struct archive_query *q = list->r->q;
-    enum line_order order = line_order(l, &q->since);
+    enum line_order order = line_order(l, &list->walk.since);
 
     if (order == ORDER_BEFORE && !list->r->has_passed) {
         drop_held(list);
@@ -221,17 +221,20 @@ static void note_restore(const struct change_list *list)
     const struct walk *w = &list->walk;
     const struct run *run = w->replay.run;
     struct point origin = run->origin->point;
-    bool must_meet = r->q->skips_lost && origin.revision != 0;
     AUTO_FREE char *path = run_history_path(r->all, run);
     AUTO_FREE char *parent = run_history_path(r->all, w->left);
     char began[TIME_TEXT_ZONE_SIZE];
 
     if (w->left_at.revision < origin.revision ||
-        (must_meet && !legacy_same_point(w->left_at, origin))) {
+        (origin.revision != 0 && !legacy_same_point(w->left_at, origin))) {
         note_gap(list, origin.revision);
     }
-    buf_printf(&r->out->notes, "from %s on: %s, which was made from %s\n",
-               time_text_print_in(run->began, r->q->zone, began), path, parent);
+    buf_printf(&r->out->notes, "from %s on: %s, which was made from ",
+               time_text_print_in(run->began, r->q->zone, began), path);
+    if (origin.revision != 0) {
+        buf_printf(&r->out->notes, "revision %" PRIu64 " of ", origin.revision);
+    }
+    buf_printf(&r->out->notes, "%s\n", parent);
     if (run_follows_gap(run) && !w->has_kept_store) {
         note_late_beginning(list);
         add_gap(list);
@@ -309,11 +312,12 @@ static int cross_boundary(const struct change_list *list, struct errmsg *em)
 
 int reading_list_changes(struct reading *r, struct errmsg *em)
 {
-    struct change_list list = {.r = r,
-                               .walk = {.replay = r->replay,
-                                        .since = r->q->since,
-                                        .has_lost_changes = !r->q->skips_lost,
-                                        .allows_partial = true}};
+    const struct archive_query *q = r->q;
+    struct change_list list = {
+        .r = r,
+        .walk = {.replay = r->replay,
+                 .since = q->only_checks_until ? q->until : q->since,
+                 .allows_partial = true}};
     int rc = 0;
 
     list.walk.replay.cb = on_change;

@@ -25,20 +25,26 @@ static bool follows_restore(const struct run *run)
            (run->previous == nullptr || run_begins_at_origin(run, false));
 }
 
-static const struct run *run_before(const struct walk *w, const struct run *run)
+static const struct run *run_before(const struct runs *all,
+                                    const struct run *run)
 {
-    if (!follows_restore(run)) {
-        return run->previous;
-    }
-    const struct run *parent = run_parent(w->replay.all, run);
+    return follows_restore(run) ? run_parent(all, run) : run->previous;
+}
 
-    while (w->has_lost_changes && parent != nullptr &&
-           parent->next != nullptr &&
-           parent->cluster_index != run->cluster_index &&
-           parent->next->began <= run->began) {
-        parent = parent->next;
+uint64_t walk_last_revision(const struct runs *all, const struct run *last,
+                            const struct run *run)
+{
+    uint64_t restored = 0;
+
+    /* Wrong headers could lead us in a circle, so we limit the steps. */
+    for (size_t i = 0; last != nullptr && i < all->n; i++) {
+        if (last == run) {
+            return restored != 0 ? restored : run->tip.revision;
+        }
+        restored = follows_restore(last) ? last->origin->point.revision : 0;
+        last = run_before(all, last);
     }
-    return parent;
+    return 0;
 }
 
 void walk_init(struct walk *w)
@@ -52,7 +58,7 @@ void walk_init(struct walk *w)
         if (begins_before(run, &w->since)) {
             return;
         }
-        run = run_before(w, run);
+        run = run_before(w->replay.all, run);
     }
 }
 
@@ -76,7 +82,6 @@ static void enter_run(struct walk *w)
     const struct run *next = next_run(w);
 
     w->next_base = 0;
-    r->inherited = 0;
     if (next == nullptr) {
         r->at = w->at;
         r->stop = w->stop;
@@ -87,9 +92,8 @@ static void enter_run(struct walk *w)
     if (!follows_restore(next)) {
         return;
     }
-    r->inherited = next->origin->point.revision;
-    if (r->inherited != 0 && !w->has_lost_changes) {
-        r->at.revision = r->inherited;
+    if (next->origin->point.revision != 0) {
+        r->at.revision = next->origin->point.revision;
         r->stop = next->origin->point;
     } else if (next->began != 0) {
         r->at.second = next->began + 1;

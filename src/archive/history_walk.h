@@ -1,6 +1,7 @@
 /* Replays all the changes that led up to a run, oldest first. Unlike a single
  * replayer, a walk continues across gaps and restores. The commands `changes`,
- * `undo` and `view` use it.
+ * `undo` and `view` use it. It leaves an old cluster at the state that was
+ * restored, so it never passes the changes that a restore threw away.
  *
  * A walk is divided into *legs*. A leg is a stretch of one run that we can
  * replay without a break. Use it like this:
@@ -31,10 +32,6 @@ struct walk {
      * last run. */
     struct replayer replay;
     struct archive_moment since; /* begin before this moment, if possible */
-    /* Include the changes that a restore threw away. We then follow the old
-     * cluster up to the time of the restore, instead of stopping at the
-     * restored state. */
-    bool has_lost_changes;
     bool allows_partial; /* we may start without a base, and lack older keys */
 
     /* These fields describe the stretch (leg) that we are replaying now. */
@@ -51,6 +48,11 @@ struct walk {
     struct archive_moment at;
     struct point stop;
 };
+
+/* Return the last revision of `run` that a walk up to the run `last` would
+ * replay, or 0 if that walk does not pass through `run`. */
+uint64_t walk_last_revision(const struct runs *all, const struct run *last,
+                            const struct run *run);
 
 /* Work out which runs we have to replay. Call this after setting the caller's
  * fields. */

@@ -336,7 +336,7 @@ static int read_latest(struct reading *r, struct errmsg *em)
 
 static int read_changes(struct reading *r, struct errmsg *em)
 {
-    const struct run *run = choice_latest(&r->choice);
+    const struct run *run = choice_for_period(&r->choice);
 
     if (run == nullptr) {
         return reading_refuse_choice(r, &r->choice.claims, em);

@@ -52,27 +52,24 @@ struct archive_query {
     struct bytes prefix;
     /* To list changes, set `cb`. It is called for each change from `since` up
      * to `at`. If the cluster was restored from an older one, we include the
-     * older cluster's changes. */
+     * older cluster's changes up to the restored state. */
     struct archive_moment since;
     archive_change_cb *cb; /* NULL if changes are not needed */
     /* If set, the caller ignores the changes after this moment, so it does not
-     * matter whether we can read them. */
+     * matter whether we can read them, or which timeline has them. */
     struct archive_moment until;
     /* Do not fail if changes are missing in the middle of the list. The caller
      * checks archive_state.missing instead. */
     bool allows_gaps;
-    /* If the cluster was restored to an earlier state, leave out the changes
-     * that the restore threw away. */
-    bool skips_lost;
     /* Fail if the state at `since` included changes that a restore threw
      * away. */
     bool refuses_lost;
     /* Fail if a change has no timestamp, and we cannot tell whether it was made
      * before `since`. */
     bool needs_times;
-    /* The caller only wants to know whether `since` is uncertain. We stop at
+    /* The caller only wants to know whether `until` is uncertain. We stop at
      * the first change that is surely after it, and may return no state. */
-    bool only_checks_since;
+    bool only_checks_until;
     void *arg;
     struct archive_own own;
     /* Set only for --if-empty restore, where members look for their own

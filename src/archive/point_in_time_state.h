@@ -45,7 +45,7 @@ struct reading {
 /* Return whether the query needs none of the remaining changes. */
 static inline bool reading_is_over(const struct reading *r)
 {
-    return r->q->only_checks_since && r->has_passed;
+    return r->q->only_checks_until && r->has_passed;
 }
 
 /* --- change_list.c --- */

@@ -110,7 +110,7 @@ bool replayer_may_load(const struct replayer *r, const struct run_file *file)
         run_has_safer_base(r->run, file)) {
         return false;
     }
-    return (f->to.revision <= r->inherited || base_is_before(f, &r->at)) &&
+    return base_is_before(f, &r->at) &&
            (r->stop.sum == 0 || f->to.revision <= r->stop.revision);
 }
 
@@ -271,8 +271,7 @@ bool replayer_line(struct replayer *r, uint64_t limit)
         return false;
     }
     if (line_is_change(l) || l->sum != 0) {
-        enum line_order order =
-            l->revision <= r->inherited ? ORDER_BEFORE : line_order(l, &r->at);
+        enum line_order order = line_order(l, &r->at);
 
         if (order == ORDER_AFTER || l->revision > limit) {
             r->is_reached = order == ORDER_AFTER;

@@ -42,9 +42,6 @@ struct replayer {
     struct bytes prefix;      /* see playback.prefix */
     /* Stop at this point even if `at` is later. Ignored if stop.sum is 0. */
     struct point stop;
-    /* Always apply the changes up to this revision, whatever their timestamps
-     * say. A later cluster was restored from them. */
-    uint64_t inherited;
     int64_t now;     /* the current time, or 0; see run_last_second */
     playback_cb *cb; /* NULL if changes are not needed */
     void *arg;

@@ -6,6 +6,7 @@
 
 #include "src/archive/timeline_choice.h"
 
+#include "src/archive/history_walk.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -360,6 +361,93 @@ const struct run *choice_latest(const struct choice *c)
         }
     }
     return latest;
+}
+
+/* --- selecting by the period of a list of changes --- */
+
+/* Return whether a change in `f` after the revision `after` may lie between
+ * q->since and q->until. A time of 0 in `f` is unknown. */
+static bool meets_period(const struct archive_query *q, struct archive_file f,
+                         uint64_t after)
+{
+    after = max_u64(after, f.from.revision);
+    if (f.to.revision <= max_u64(after, q->since.revision)) {
+        return false;
+    }
+    if (q->until.revision != 0 && q->until.revision <= after) {
+        return false;
+    }
+    return (f.until == 0 || q->since.second <= f.until) &&
+           (q->until.second == 0 || f.since <= q->until.second);
+}
+
+/* Return whether `run` may have made a change in the period, after the revision
+ * `after`. We go by the names of its files. The changes in a gap before the run
+ * count too, although we cannot list them. */
+static bool has_changes(const struct choice *c, const struct run *run,
+                        uint64_t after)
+{
+    struct archive_file gap = {.to = run->first, .until = run->began};
+
+    if (run->previous != nullptr) {
+        gap.from = run->previous->tip;
+        gap.since = run->previous->until;
+    }
+    if (run_follows_gap(run) && meets_period(c->q, gap, after)) {
+        return true;
+    }
+    for (size_t i = 0; i < run->files.n; i++) {
+        struct archive_file f = run->files.items[i].f;
+
+        if (f.until == 0) {
+            f.until = run->seen;
+        }
+        if (!f.is_base && meets_period(c->q, f, after)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return whether a list that leads up to `last` has all changes of the period.
+ * It lacks those that a restore threw away, and those of other restores. */
+static bool has_whole_period(const struct choice *c, const struct run *last)
+{
+    for (size_t i = 0; i < c->claims.n; i++) {
+        const struct run *run = c->claims.items[i];
+
+        if (has_changes(c, run, walk_last_revision(c->all, last, run))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_founded_after(const struct run *run,
+                             const struct archive_moment *m)
+{
+    if (m->second != 0) {
+        return run->founded > m->second;
+    }
+    return m->revision != 0 && run->founding >= m->revision;
+}
+
+const struct run *choice_for_period(struct choice *c)
+{
+    ASSERT(c->claims.n > 0);
+    const struct run *latest = choice_latest(c);
+    const struct run *newest = c->claims.items[c->claims.n - 1];
+
+    /* A running cluster has only one past, so other timelines do not count. */
+    if (c->q->own.cluster != nullptr ||
+        (latest != nullptr && has_whole_period(c, latest))) {
+        return latest;
+    }
+    if (c->claims.n == 1 || !is_founded_after(newest, &c->q->until)) {
+        return nullptr;
+    }
+    run_set_remove(&c->claims, newest);
+    return choice_for_period(c);
 }
 
 void choice_init(struct choice *c, const struct runs *all,

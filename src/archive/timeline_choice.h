@@ -5,7 +5,8 @@
  * We say that a run *claims* a moment if its file names cover that time or
  * revision. If exactly one run claims the moment, we read it. If several do, we
  * do not choose, but list them for the user. Every run claims the last state,
- * so there we take the one that has replaced all others (choice_latest). */
+ * so there we take the one that has replaced all others (choice_latest). A
+ * list of changes covers a period instead of a moment (choice_for_period). */
 
 #ifndef SRC_ARCHIVE_TIMELINE_CHOICE_H
 #define SRC_ARCHIVE_TIMELINE_CHOICE_H
@@ -48,6 +49,12 @@ int64_t choice_now(const struct choice *c, const struct run *run);
  * NULL if the user has to choose. That is so if there is no such run, or if it
  * may be only a trial, which replaces no other cluster. */
 const struct run *choice_latest(const struct choice *c);
+
+/* Return the run to which a list of the changes from q->since to q->until leads
+ * up. Returns NULL if the user has to choose among c->claims, because no single
+ * timeline has all changes of that period. Runs that began after the period may
+ * be removed from c->claims. */
+const struct run *choice_for_period(struct choice *c);
 
 /* Return the shortest path that a user can give to select only `run`. The
  * caller frees it.

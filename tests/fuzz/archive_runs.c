@@ -158,7 +158,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     q.at = (struct archive_moment){0};
     q.since = moment;
     q.cb = use_change;
-    q.skips_lost = q.refuses_lost = choice % 2 == 1;
+    q.refuses_lost = choice % 2 == 1;
     query(&q);
     expire(q.fs);
     sim_vfs_free(v);

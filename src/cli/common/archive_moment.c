@@ -65,11 +65,11 @@ int archive_moment_check(struct archive_query q, struct archive_moment at,
     AUTO(archive_state_release) struct archive_state state = {};
     int rc;
 
-    /* We pass the moment in q.since, because q.at must not be later than the
-     * end of the archive. */
-    q.since = at;
+    /* We keep q.since, because the whole period decides which timeline is
+     * read. */
+    q.until = at;
     q.cb = ignore_change;
-    q.only_checks_since = true;
+    q.only_checks_until = true;
     rc = at.second == 0 ? 0 : archive_read(&q, &state, em);
     progress_line_clear();
     return state.is_uncertain ? rc : 0;

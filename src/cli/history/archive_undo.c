@@ -301,7 +301,7 @@ static int read_changes(struct archive_undo *u, const char *cluster,
     q.since = u->undo.period.start;
     q.cb = take_change;
     q.arg = u;
-    q.skips_lost = q.needs_times = q.allows_gaps = true;
+    q.needs_times = q.allows_gaps = true;
     q.refuses_lost = !undo_is_partial(&u->undo);
     for (int i = 0; i < TRIES && (is_behind || s->is_partial); i++) {
         uv_sleep(i == 0 ? 0 : PAUSE_MS);

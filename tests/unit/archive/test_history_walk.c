@@ -102,7 +102,7 @@ TEST(test_changes_of_the_second_of_a_restore)
     finish(old, 22);
     put(next, 20, "5");
     finish(next, 30);
-    expect_changes("ar/" BANK, "1235");
+    expect_changes("ar/" BANK, "125");
 }
 
 TEST(test_changes_before_a_restore_with_a_slow_clock)
@@ -127,7 +127,6 @@ static int read_for_undo(const struct process *p, int64_t since)
                                                .since.second = BEGIN + since,
                                                .cb = append_value,
                                                .arg = &values,
-                                               .skips_lost = true,
                                                .refuses_lost = true,
                                                .needs_times = true,
                                                .allows_gaps = true,

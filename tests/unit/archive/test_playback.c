@@ -148,7 +148,7 @@ TEST(test_another_key_is_changed_again_after_a_restore)
     assert_int_equal(n, 4);
 }
 
-TEST(test_a_check_of_since_stops_at_the_first_change)
+TEST(test_a_check_of_until_stops_at_the_first_change)
 {
     struct process *p = found();
     size_t n = 0;
@@ -157,8 +157,8 @@ TEST(test_a_check_of_since_stops_at_the_first_change)
         put(p, second, "2");
         finish(p, second + 1);
     }
-    assert_int_equal(read_a((struct archive_query){.since.second = BEGIN + 22,
-                                                   .only_checks_since = true,
+    assert_int_equal(read_a((struct archive_query){.until.second = BEGIN + 22,
+                                                   .only_checks_until = true,
                                                    .cb = count_change,
                                                    .arg = &n}),
                      0);

@@ -108,10 +108,11 @@ TEST(test_an_error_of_the_disk_leaves_no_gap_in_a_list)
 TEST(test_an_error_of_the_disk_hides_no_change_of_a_parent)
 {
     struct process *p = found();
+
+    put(p, 20, "of the parent");
+    finish(p, 22);
     struct process *child = restore(BANK, p, 100);
 
-    put(p, 20, "lost");
-    finish(p, 22);
     finish(child, 30);
     write_base(child, 30);
     put(child, 40, "2");
