@@ -380,6 +380,9 @@ static int check_selection(const struct reading *r, struct errmsg *em)
     if (c->may_be_unread) {
         return reading_refuse_unread(r, em);
     }
+    if (c->is_of_other_cluster) {
+        return reading_refuse_other_cluster(r, em);
+    }
     if (c->selected.n == 0) {
         bool is_of_others = r->all->n > 0 && (q->own.cluster != nullptr ||
                                               q->is_member != nullptr);
@@ -458,7 +461,8 @@ static int answer(struct reading *r, struct errmsg *em)
     size_t n_skipped = c->n_skipped;
 
     buf_append(&r->out->notes, c->notes.data, c->notes.len);
-    r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point;
+    r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point &&
+                        !r->choice.is_of_other_cluster;
     int rc = check_runs(r->all, em);
 
     if (rc == 0) {

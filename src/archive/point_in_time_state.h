@@ -113,6 +113,10 @@ int reading_refuse_hidden(const struct reading *r, const struct run *run,
                           uint64_t revision, const struct archive_file *newer,
                           struct errmsg *em);
 
+/* Refuse because the user's path names another cluster than q->own, such as the
+ * one that it was restored from. We suggest the whole archive. */
+int reading_refuse_other_cluster(const struct reading *r, struct errmsg *em);
+
 /* Refuse because the user may have meant a cluster that we cannot list. */
 int reading_refuse_unread(const struct reading *r, struct errmsg *em);
 

@@ -184,6 +184,17 @@ int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
                        "%s has several timelines that may be meant", r->q->dir);
 }
 
+int reading_refuse_other_cluster(const struct reading *r, struct errmsg *em)
+{
+    add_choice(r, catalog_path(r->all->catalog, ""), r->q->since,
+               xstrdup("the whole archive"));
+    return errmsg_text(em, ERR_NOT_FOUND,
+                       "%s belongs to another cluster, and lacks the changes "
+                       "of this one: name the whole archive to which this "
+                       "cluster writes",
+                       r->q->dir);
+}
+
 int reading_refuse_unread(const struct reading *r, struct errmsg *em)
 {
     for (size_t i = 0; i < r->all->n; i++) {

@@ -260,6 +260,10 @@ static void select_own(struct choice *c)
             return;
         }
     }
+    c->is_of_other_cluster = !c->all->catalog->is_whole && c->all->n > 0;
+    for (size_t i = 0; i < c->all->n; i++) {
+        c->is_of_other_cluster &= !has_own_id(c, &c->all->items[i]);
+    }
     keep(c, &c->selected, may_get_own_point);
 }
 

@@ -31,6 +31,9 @@ struct choice {
     /* The user may have meant the cluster that we could not list
      * (catalog.unread). */
     bool may_be_unread;
+    /* The user's path lies in the directory of another cluster than q->own, so
+     * we have not even listed the files of the latter. */
+    bool is_of_other_cluster;
     bool has_own_point; /* some run passes through q->own.point */
 };
 

@@ -7,6 +7,7 @@ import json
 import os
 import random
 import re
+import shlex
 import shutil
 import subprocess
 import threading
@@ -223,6 +224,7 @@ class Archive(unittest.TestCase):
             after_loss = text_of(c.next_second())
             c.hurry_until(lambda: c[1].status()["archive"]["revision"] >= lost, "the archive")
             self.assertEqual(c[1].stop(), 0)
+            (parent,) = glob.glob(archive + "/*")
             replace_data(c, archive, "--at", restored)
             c.start()
             self.check_young_cluster(c)
@@ -238,6 +240,9 @@ class Archive(unittest.TestCase):
                 )
             for args in ([restored], [before_loss], [lost, "--by", "-"]):
                 self.assertIn("2 keys would be changed", command(*undo, *args, "--dry-run"))
+            said = command(*undo[:3], "--from", parent, "--to", restored, "--dry-run", status=1)
+            words = shlex.split(re.search(r"^  \S+ (undo .*)", said, re.M)[1])
+            self.assertIn("2 keys would be changed", command(*words))
             out = command(*undo, good, "--yes")
             self.assertIn("4 keys are as they were", out)
             for key in ("/a", "/b", "/c"):
@@ -271,6 +276,7 @@ class Archive(unittest.TestCase):
                 self.assertEqual(c[1].stop(), 0)
                 if not writes:
                     self.check_question(c, archive, original)
+                    c.next_second()  # clusters that begin in the same second have no order
             said = command("changes", archive, "--since", "2h", status=1)
             self.assertNotIn("new: late", said)
             lists = [command(*words.split()) for words in re.findall(r"^  \S+ (changes .*)", said, re.M)]

@@ -137,3 +137,25 @@ TEST(test_a_restore_of_the_last_state_continues_the_list)
     finish(p, 120);
     expect_list("ar", at_second(5), END, "1B");
 }
+
+/* No wait would help, because the cluster never writes to that directory. */
+TEST(test_an_undo_from_the_parent_is_sent_to_the_whole_archive)
+{
+    struct process *p = restore_twice();
+    struct listing l = {};
+    struct archive_query q = {.dir = "ar/" SHOP,
+                              .since = at_revision(2),
+                              .cb = list_value,
+                              .arg = &l,
+                              .own = {THIRD, p->at}};
+
+    assert_int_equal(read_query(q, LAST), ERR_NOT_FOUND);
+    assert_false(got.is_behind);
+    assert_int_equal(got.n_choices, 1);
+    assert_string_equal(got.choices[0].dir, "ar");
+    assert_int_equal(got.choices[0].at.revision, 2);
+    q.dir = "ar";
+    assert_int_equal(read_query(q, LAST), 0);
+    assert_string_equal(buf_cstr(&l.values), "C");
+    buf_release(&l.values);
+}
