@@ -47,6 +47,9 @@ static void offer_run(const struct reading *r, const struct run *run)
     const struct archive_query *q = r->q;
     AUTO_BUF text = {};
 
+    if (run_is_replaced(r->all, run, &r->choice.selected)) {
+        buf_append_str(&text, "replaced by a restore: ");
+    }
     run_print(r->all, run, q->zone, &text);
     add_choice(r, run_path(r->all, run), q->cb == nullptr ? q->at : q->since,
                xasprintf("%s%s", buf_cstr(&text), plain_warning(r, run)));
@@ -168,6 +171,18 @@ static bool have_states(const struct runs *all, const struct run_set *runs)
     return false;
 }
 
+/* Return whether the user cannot mean the timeline that ends with `end`,
+ * because another of `runs` has replaced it. That holds for the last state, and
+ * for a list of changes that it has no part in. */
+static bool is_obsolete(const struct reading *r, const struct run *end,
+                        const struct run_set *runs)
+{
+    if (!moment_is_last(&r->q->at) || !run_is_replaced(r->all, end, runs)) {
+        return false;
+    }
+    return r->q->cb == nullptr || !choice_meets_period(&r->choice, end);
+}
+
 int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
                           struct errmsg *em)
 {
@@ -175,8 +190,10 @@ int reading_refuse_choice(const struct reading *r, const struct run_set *runs,
         return reading_refuse_moment(r, em);
     }
     for (size_t i = 0; i < runs->n; i++) {
-        if (!run_set_has(runs, runs->items[i]->next)) {
-            offer_timeline(r, runs->items[i], false);
+        const struct run *run = runs->items[i];
+
+        if (!run_set_has(runs, run->next) && !is_obsolete(r, run, runs)) {
+            offer_timeline(r, run, false);
         }
     }
     r->out->is_ambiguous = true;

@@ -7,6 +7,7 @@
 #include "src/archive/timeline_choice.h"
 
 #include "src/archive/history_walk.h"
+#include "src/archive/restorable_ranges.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
 
@@ -367,6 +368,27 @@ const struct run *choice_latest(const struct choice *c)
     return latest;
 }
 
+bool run_is_replaced(const struct runs *all, const struct run *run,
+                     const struct run_set *runs)
+{
+    const struct run *end = run_history_end(run);
+
+    for (size_t i = 0; i < runs->n; i++) {
+        const struct run *later = run_history_end(runs->items[i]);
+        struct archive_span span;
+
+        if (run_same_cluster(end, later) || !run_same_family(all, end, later) ||
+            !run_precedes(all, end, later)) {
+            continue;
+        }
+        if (!later->may_be_trial && run_plain_end(all, later) == nullptr &&
+            run_span(all, later, &span)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- selecting by the period of a list of changes --- */
 
 /* Return whether a change in `f` after the revision `after` may lie between
@@ -407,6 +429,16 @@ static bool has_changes(const struct choice *c, const struct run *run,
             f.until = run->seen;
         }
         if (!f.is_base && meets_period(c->q, f, after)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool choice_meets_period(const struct choice *c, const struct run *end)
+{
+    for (const struct run *run = end; run != nullptr; run = run->previous) {
+        if (has_changes(c, run, 0)) {
             return true;
         }
     }

@@ -59,6 +59,16 @@ const struct run *choice_latest(const struct choice *c);
  * be removed from c->claims. */
 const struct run *choice_for_period(struct choice *c);
 
+/* Return whether the timeline that ends with `end` may have changes between
+ * q->since and q->until. */
+bool choice_meets_period(const struct choice *c, const struct run *end);
+
+/* Return whether a restored cluster in `runs` has replaced that of `run`. A
+ * trial replaces nothing, and neither does a cluster that may be forged or that
+ * cannot be restored. */
+bool run_is_replaced(const struct runs *all, const struct run *run,
+                     const struct run_set *runs);
+
 /* Return the shortest path that a user can give to select only `run`. The
  * caller frees it.
  *

@@ -280,7 +280,7 @@ class Archive(unittest.TestCase):
             said = command("changes", archive, "--since", "2h", status=1)
             self.assertNotIn("new: late", said)
             lists = [command(*words.split()) for words in re.findall(r"^  \S+ (changes .*)", said, re.M)]
-            self.assertEqual([(x.count("new: late"), x.count("/new")) for x in lists], [(2, 0), (0, 0), (0, 1)])
+            self.assertEqual([(x.count("new: late"), x.count("/new")) for x in lists], [(2, 0), (0, 1)])
             said = replace_data(c, archive)
             self.assertIn("has 2 keys", said)
             self.assertIn("left out: 3 later", said)

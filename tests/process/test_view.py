@@ -256,13 +256,13 @@ class Small(unittest.TestCase):
             text = refused(both)
             self.assertIn("several timelines that may be meant", text)
             commands = re.findall(r"^  (.* view .*)", text, re.M)
-            self.assertEqual(len(commands), 3)
+            self.assertEqual(len(commands), 2)  # the cluster that a restore has replaced is left out
             archives = [line.split()[2] for line in commands]
             values = []
             for archive in archives:
                 with View(other.dir, archive) as v:
                     values.append((v.value("/a"), v.value("/b")))
-            self.assertEqual(sorted(values, key=str), [(404, b"1"), (b"5", 404), (b"lost", 404)])
+            self.assertEqual(sorted(values, key=str), [(404, b"1"), (b"5", 404)])
         self.assertIn("does not have this moment", refused(self.archive, "--at", "2020-01-01"))
         self.assertIn("has no archive", refused(self.cluster.data))
         self.assertIn("is not a revision, or a time", refused(self.archive, "--at", "soon"))

@@ -86,6 +86,11 @@ static void expect_list(const char *dir, struct archive_moment since,
     buf_release(&l.values);
 }
 
+static bool is_marked(size_t choice)
+{
+    return strstr(got.choices[choice].text, "replaced by a restore") != nullptr;
+}
+
 /* The question goes to stderr, and so into logs. */
 TEST(test_the_question_has_no_values)
 {
@@ -136,6 +141,21 @@ TEST(test_a_restore_of_the_last_state_continues_the_list)
     put(p, 110, "B");
     finish(p, 120);
     expect_list("ar", at_second(5), END, "1B");
+}
+
+TEST(test_replaced_timelines_are_offered_only_for_their_changes)
+{
+    roll_back(restore_twice());
+    refuse("ar", LAST, 2);
+    follow_choices();
+    expect_list("ar", at_second(290), END, nullptr);
+    assert_int_equal(got.n_choices, 2);
+    expect_list("ar", at_second(105), END, nullptr);
+    assert_int_equal(got.n_choices, 3);
+    assert_string_equal(got.choices[0].dir, "ar/" BANK);
+    assert_true(is_marked(0));
+    assert_false(is_marked(1));
+    assert_false(is_marked(2));
 }
 
 /* No wait would help, because the cluster never writes to that directory. */
