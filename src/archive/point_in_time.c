@@ -336,7 +336,7 @@ static int read_latest(struct reading *r, struct errmsg *em)
 
 static int read_changes(struct reading *r, struct errmsg *em)
 {
-    const struct run *run = choice_latest(&r->choice);
+    const struct run *run = choice_for_period(&r->choice);
 
     if (run == nullptr) {
         return reading_refuse_choice(r, &r->choice.claims, em);
@@ -379,6 +379,9 @@ static int check_selection(const struct reading *r, struct errmsg *em)
 
     if (c->may_be_unread) {
         return reading_refuse_unread(r, em);
+    }
+    if (c->is_of_other_cluster) {
+        return reading_refuse_other_cluster(r, em);
     }
     if (c->selected.n == 0) {
         bool is_of_others = r->all->n > 0 && (q->own.cluster != nullptr ||
@@ -458,7 +461,8 @@ static int answer(struct reading *r, struct errmsg *em)
     size_t n_skipped = c->n_skipped;
 
     buf_append(&r->out->notes, c->notes.data, c->notes.len);
-    r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point;
+    r->out->is_behind = r->q->own.point.sum != 0 && !r->choice.has_own_point &&
+                        !r->choice.is_of_other_cluster;
     int rc = check_runs(r->all, em);
 
     if (rc == 0) {

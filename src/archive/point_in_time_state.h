@@ -45,7 +45,7 @@ struct reading {
 /* Return whether the query needs none of the remaining changes. */
 static inline bool reading_is_over(const struct reading *r)
 {
-    return r->q->only_checks_since && r->has_passed;
+    return r->q->only_checks_until && r->has_passed;
 }
 
 /* --- change_list.c --- */
@@ -112,6 +112,10 @@ int reading_refuse_plain(const struct reading *r, const struct run *run,
 int reading_refuse_hidden(const struct reading *r, const struct run *run,
                           uint64_t revision, const struct archive_file *newer,
                           struct errmsg *em);
+
+/* Refuse because the user's path names another cluster than q->own, such as the
+ * one that it was restored from. We suggest the whole archive. */
+int reading_refuse_other_cluster(const struct reading *r, struct errmsg *em);
 
 /* Refuse because the user may have meant a cluster that we cannot list. */
 int reading_refuse_unread(const struct reading *r, struct errmsg *em);
