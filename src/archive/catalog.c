@@ -468,9 +468,10 @@ static size_t find_name_in(const char *path)
     return strlen(path);
 }
 
-int catalog_open(struct vfs *fs, const struct s3_system *s3,
-                 const struct age_keys *keys, const char *dir,
-                 struct catalog *out, struct errmsg *em)
+static int open_path(struct vfs *fs, const struct s3_system *s3,
+                     const struct age_keys *keys, const char *dir,
+                     enum catalog_scope scope, struct catalog *out,
+                     struct errmsg *em)
 {
     AUTO_FREE char *path = keyed_other_path(keys, dir);
 
@@ -487,9 +488,23 @@ int catalog_open(struct vfs *fs, const struct s3_system *s3,
 
     if (rc == 0) {
         out->owns_objstore = true;
-        rc = list_clusters(out, path + at, CATALOG_LINEAGE, em);
+        rc = list_clusters(out, path + at, scope, em);
     }
     return rc;
+}
+
+int catalog_open(struct vfs *fs, const struct s3_system *s3,
+                 const struct age_keys *keys, const char *dir,
+                 struct catalog *out, struct errmsg *em)
+{
+    return open_path(fs, s3, keys, dir, CATALOG_LINEAGE, out, em);
+}
+
+int catalog_open_all(struct vfs *fs, const struct s3_system *s3,
+                     const struct age_keys *keys, const char *dir,
+                     struct catalog *out, struct errmsg *em)
+{
+    return open_path(fs, s3, keys, dir, CATALOG_ALL, out, em);
 }
 
 int catalog_open_in(struct objstore *d, const char *named,

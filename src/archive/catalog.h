@@ -100,6 +100,12 @@ MUST_CHECK int catalog_open(struct vfs *fs, const struct s3_system *s3,
                             const struct age_keys *keys, const char *dir,
                             struct catalog *out, struct errmsg *em);
 
+/* Like catalog_open, but always list all clusters. Only that shows the clusters
+ * that were restored from the one in `dir`. */
+MUST_CHECK int catalog_open_all(struct vfs *fs, const struct s3_system *s3,
+                                const struct age_keys *keys, const char *dir,
+                                struct catalog *out, struct errmsg *em);
+
 enum catalog_scope {
     CATALOG_LINEAGE, /* one cluster, and the clusters it was restored from */
     CATALOG_ALL,     /* all clusters in the archive */

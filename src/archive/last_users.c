@@ -1,141 +1,352 @@
-/* Reads the last state of each history that continues the requested moment, and
- * keeps only its users. See last_users.h. */
+/* Reads the last state of each history that goes on after the requested moment,
+ * and keeps only its users. See last_users.h. */
 
 #include "src/archive/last_users.h"
 
 #include "src/archive/timeline_choice.h"
+#include "src/backup/removed_logins.h"
 #include "src/base/alloc.h"
+#include "src/base/text.h"
 #include "src/kv/users.h"
 
-/* Return the revision of `claim`'s cluster from which `run` was restored,
- * directly or through other restores. Returns 0 if it was not. */
-static uint64_t restored_from(const struct runs *all, const struct run *run,
-                              const struct run *claim)
+/* --- where two histories part --- */
+
+/* A state in a run. If point.sum is 0, we only know its revision. */
+struct place {
+    const struct run *run;
+    struct point point;
+};
+
+/* Return the state from which the cluster of `p` was restored. Its `run` is
+ * NULL if there is none in the archive. */
+static struct place origin_of(const struct runs *all, struct place p)
 {
-    for (; run != nullptr && run->origin != nullptr;
-         run = run_parent(all, run)) {
-        if (strcmp(run->origin->cluster, claim->cluster) == 0) {
-            return run->origin->point.revision;
-        }
+    if (p.run->origin == nullptr) {
+        return (struct place){};
     }
-    return 0;
+    return (struct place){run_parent(all, p.run), p.run->origin->point};
 }
 
-/* Return the revision at which the history that ends with `end` parted from the
- * chosen runs. Returns UINT64_MAX if it is their own history, and 0 if we need
- * not read it. */
-static uint64_t find_parting(const struct choice *c, const struct run *end)
+/* Return the last state that led to both `a` and `b`. We find none if it has
+ * expired, or if they are forks of one cluster. */
+static struct place find_parting(const struct runs *all, struct place a,
+                                 struct place b)
 {
-    uint64_t parted_at = 0;
-
-    for (size_t i = 0; i < c->claims.n; i++) {
-        const struct run *claim = c->claims.items[i];
-
-        if (run_history_end(claim) == end) {
-            return UINT64_MAX;
-        }
-        parted_at = max_u64(parted_at, restored_from(c->all, end, claim));
-    }
-    return parted_at;
-}
-
-/* Fail if the cluster of `end` goes on in files that we cannot decrypt or
- * list. */
-static int check_hidden(const struct catalog *c, const struct run *end,
-                        struct errmsg *em)
-{
-    for (size_t i = 0; i < c->hidden.n; i++) {
-        const struct archive_file *f = &c->hidden.items[i];
-
-        if (archive_is_below(f->name, end->cluster) && f->until > end->until) {
-            return catalog_refuse_hidden(c, f, em);
+    for (; a.run != nullptr; a = origin_of(all, a)) {
+        for (struct place p = b; p.run != nullptr; p = origin_of(all, p)) {
+            if (run_history_end(a.run) == run_history_end(p.run)) {
+                return a.point.revision < p.point.revision ? a : p;
+            }
         }
     }
-    return 0;
+    return (struct place){};
 }
 
-/* Add the users at the end of a history to *out, unless it has no state that we
- * can rebuild. */
-static int add_end(const struct choice *c, const struct run *end,
-                   uint64_t parted_at, struct last_users *out,
-                   struct errmsg *em)
+/* --- reading the ends --- */
+
+struct search {
+    const struct archive_query *q;
+    const struct runs *all;
+    const struct run *run; /* has the requested moment */
+    struct last_users *out;
+};
+
+/* Record why we may have missed a removal. We keep the first reason. */
+static void doubt(struct last_users *u, const struct errmsg *why)
 {
-    struct archive_query last = *c->q;
+    if (!u->is_unsure) {
+        u->is_unsure = true;
+        u->why = *why;
+    }
+}
+
+/* Append the users at `p` to `users`. Returns false if we cannot rebuild that
+ * state. */
+static bool read_shared(const struct search *s, struct place p,
+                        struct buf *users)
+{
+    struct archive_query q = *s->q;
     AUTO(run_set_release) struct run_set history = {};
     AUTO(archive_state_release) struct archive_state state = {};
+    struct errmsg em;
 
-    last.at = (struct archive_moment){};
+    if (p.point.revision == 0) {
+        return false;
+    }
+    q.at = (struct archive_moment){.revision = p.point.revision};
+    q.own.point = p.point;
+    run_set_add(&history, p.run);
+    if (archive_read_history(&q, s->all, &history, &state, &em) < 0 ||
+        state.is_damaged) {
+        return false;
+    }
+    kvstore_save_users(state.store, users);
+    return true;
+}
+
+/* Fill e->users from the last state of the history that ends with `end`.
+ * Returns false if it has no state that we can rebuild. */
+static bool read_end(const struct search *s, const struct run *end,
+                     struct history_end *e)
+{
+    struct archive_query q = *s->q;
+    AUTO(run_set_release) struct run_set history = {};
+    AUTO(archive_state_release) struct archive_state state = {};
+    struct errmsg em;
+
+    q.at = (struct archive_moment){};
     for (const struct run *run = end; run != nullptr; run = run->previous) {
         run_set_add(&history, run);
     }
-    int rc = archive_read_history(&last, c->all, &history, &state, em);
+    int rc = archive_read_history(&q, s->all, &history, &state, &em);
 
-    if (rc == 0) {
-        out->ends = xgrow(out->ends, &out->cap, out->n + 1, sizeof(*out->ends));
-        out->ends[out->n] = (struct history_end){
-            .revision = min_u64(parted_at, state.revision)};
-        kvstore_save_users(state.store, &out->ends[out->n++].users);
+    if (rc < 0 && rc != ERR_NOT_FOUND) {
+        doubt(s->out, &em);
+    } else if (rc < 0 ? !run_is_unwritten(s->all, end) : state.is_damaged) {
+        (void)errmsg_text(&em, 0, "files of %s are damaged or missing",
+                          e->path);
+        doubt(s->out, &em);
     }
-    return rc == ERR_NOT_FOUND ? 0 : rc;
+    if (rc == 0) {
+        kvstore_save_users(state.store, &e->users);
+    }
+    return rc == 0;
 }
 
-static int read_ends(struct catalog *catalog, const struct archive_query *q,
-                     struct last_users *out, struct errmsg *em)
+static void add_end(const struct search *s, const struct run *end)
 {
-    struct choice choice;
+    const struct point last = {.revision = UINT64_MAX};
+    struct place parting = find_parting(s->all, (struct place){s->run, last},
+                                        (struct place){end, last});
+    struct history_end e = {.path = run_history_path(s->all, end),
+                            .parted_at = parting.point.revision};
+    struct last_users *u = s->out;
+
+    if (!read_end(s, end, &e)) {
+        xfree(e.path);
+        return;
+    }
+    /* The requested state may itself be one that both histories share. */
+    uint64_t revision = s->q->at.revision;
+
+    if (e.parted_at < (revision != 0 ? revision : s->run->tip.revision)) {
+        e.knows_shared = read_shared(s, parting, &e.shared);
+    }
+    u->ends = xgrow(u->ends, &u->cap, u->n + 1, sizeof(*u->ends));
+    u->ends[u->n++] = e;
+}
+
+/* Return whether the history that ends with `end` may have removed a login
+ * after the requested moment. One that had ended before our cluster was created
+ * does not count. The restore that created ours has dealt with its removals. */
+static bool is_later(const struct search *s, const struct run *end)
+{
+    if (end == s->run) {
+        return !moment_is_last(&s->q->at);
+    }
+    return run_same_family(s->all, end, s->run) &&
+           !run_precedes(s->all, end, s->run);
+}
+
+/* Return whether the file `f`, which we cannot decrypt or list, may go on from
+ * the requested moment. Without its header, we cannot tell whether another
+ * cluster was restored from ours. */
+static bool may_be_later(const struct search *s, const struct archive_file *f)
+{
+    const struct archive_moment *at = &s->q->at;
+
+    for (const struct run *r = s->all->items; r < s->all->items + s->all->n;
+         r++) {
+        if (r->next == nullptr && archive_is_below(f->name, r->cluster)) {
+            return run_same_family(s->all, r, s->run) && f->until > r->until &&
+                   f->until >= s->run->began;
+        }
+    }
+    return f->until >= (moment_is_last(at) ? s->run->until : s->run->began);
+}
+
+static void check_hidden(const struct search *s)
+{
+    const struct catalog *c = s->all->catalog;
+    struct errmsg em;
+
+    for (size_t i = 0; i < c->hidden.n; i++) {
+        if (may_be_later(s, &c->hidden.items[i])) {
+            (void)catalog_refuse_hidden(c, &c->hidden.items[i], &em);
+            doubt(s->out, &em);
+        }
+    }
+    for (size_t i = 0; i < c->listing.n; i++) {
+        const struct objstore_entry *e = &c->listing.items[i];
+
+        if (e->size < 0 && archive_is_cluster(text_bytes(e->name))) {
+            (void)errmsg_set(&em, (int)e->size, "list %s/%s",
+                             c->objstore->location, e->name);
+            doubt(s->out, &em);
+        }
+    }
+}
+
+static void read_ends(struct catalog *catalog, const struct archive_query *q,
+                      struct last_users *out)
+{
     AUTO(runs_release) struct runs all = {};
-    int rc = 0;
+    struct search s = {.q = q, .all = &all, .out = out};
+    struct choice choice;
+    struct errmsg em;
 
     runs_find(catalog, &all);
     choice_init(&choice, &all, q);
-    for (size_t i = 0; rc == 0 && i < all.n; i++) {
-        const struct run *run = &all.items[i];
-        uint64_t parted_at =
-            run->next == nullptr ? find_parting(&choice, run) : 0;
-
-        if (parted_at != 0) {
-            rc = check_hidden(catalog, run, em);
-            rc = rc < 0 ? rc : add_end(&choice, run, parted_at, out, em);
+    s.run = choice_latest(&choice);
+    choice_release(&choice);
+    /* archive_read will refuse too, unless the archive changes meanwhile. */
+    if (s.run == nullptr) {
+        (void)errmsg_text(&em, 0, "%s has changed while it was read", q->dir);
+        doubt(out, &em);
+        return;
+    }
+    if (catalog->rc < 0 || catalog->is_unsure) {
+        (void)catalog_error(catalog, &em);
+        doubt(out, &em);
+    }
+    check_hidden(&s);
+    for (size_t i = 0; i < all.n; i++) {
+        if (all.items[i].next == nullptr && is_later(&s, &all.items[i])) {
+            add_end(&s, &all.items[i]);
         }
     }
-    choice_release(&choice);
-    return rc;
 }
 
-static int read_once(const struct archive_query *q, struct last_users *out,
-                     bool *is_stale, struct errmsg *em)
+/* Returns false if a file was deleted after we had listed it. */
+static bool read_once(const struct archive_query *q, struct last_users *out)
 {
     AUTO(catalog_release) struct catalog catalog = {};
-    int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
+    struct errmsg em;
 
     *out = (struct last_users){};
-    if (rc == 0) {
-        catalog.meter = q->meter;
-        rc = read_ends(&catalog, q, out, em);
+    /* If we may only list the named cluster, we still want its own end. */
+    if (catalog_open_all(q->fs, q->s3, q->keys, q->dir, &catalog, &em) < 0) {
+        doubt(out, &em);
+        catalog_release(&catalog);
+        if (catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em) < 0) {
+            return true;
+        }
     }
-    *is_stale = catalog.has_missed;
-    return rc;
+    catalog.meter = q->meter;
+    read_ends(&catalog, q, out);
+    return !catalog.has_missed;
 }
 
-int last_users_read(const struct archive_query *q, struct last_users *out,
-                    struct errmsg *em)
+void last_users_read(const struct archive_query *q, struct last_users *out)
 {
-    bool is_stale;
-    int rc = read_once(q, out, &is_stale, em);
-
     /* Members merge small files and then delete them, as in archive_read. */
-    if (is_stale) {
+    if (!read_once(q, out)) {
         last_users_release(out);
-        rc = read_once(q, out, &is_stale, em);
+        (void)read_once(q, out);
     }
-    return rc;
 }
 
 void last_users_release(struct last_users *u)
 {
     for (size_t i = 0; i < u->n; i++) {
+        xfree(u->ends[i].path);
         buf_release(&u->ends[i].users);
+        buf_release(&u->ends[i].shared);
     }
     xfree(u->ends);
     *u = (struct last_users){};
+}
+
+/* --- applying the removals --- */
+
+/* Return an empty store with the users that kvstore_save_users has saved. */
+static struct kvstore *store_of(const struct buf *users)
+{
+    struct kvstore *s = kvstore_new(0);
+    bool is_loaded = kvstore_load_users(s, buf_bytes(users));
+
+    ASSERT(is_loaded);
+    return s;
+}
+
+/* Remove from `s` what `shared` has, and `later` lacks. */
+static void remove_lost(struct kvstore *s, const struct buf *shared,
+                        const struct buf *later, bool spares_root,
+                        struct buf *removed)
+{
+    struct kvstore *before = store_of(shared);
+    struct kvstore *after = store_of(later);
+
+    removed_logins_apply(
+        s, (struct users_period){kvstore_users(before), kvstore_users(after)},
+        spares_root, removed);
+    kvstore_free(before);
+    kvstore_free(after);
+}
+
+/* We do not know which users the history `e` began with. If it lacks anything
+ * that `s` has, it may have removed that, or never have had it. */
+static void check_unshared(struct last_users *u, const struct history_end *e,
+                           const struct kvstore *s, bool spares_root)
+{
+    AUTO_BUF own = {};
+    AUTO_BUF lacking = {};
+    struct errmsg em;
+
+    kvstore_save_users(s, &own);
+    struct kvstore *copy = store_of(&own);
+
+    remove_lost(copy, &own, &e->users, spares_root, &lacking);
+    kvstore_free(copy);
+    if (lacking.len > 0) {
+        (void)errmsg_text(&em, 0,
+                          "%s lacks some of them, and may never have had them",
+                          e->path);
+        doubt(u, &em);
+    }
+}
+
+/* Return whether anybody can log in, other than with the cluster's secret. */
+static bool has_logins(const struct users *users)
+{
+    for (size_t i = 0; users != nullptr && i < users->users.n; i++) {
+        const struct user *user =
+            container_of(users->users.items[i], struct user, base);
+
+        if (!text_is(user->base.name, ROOT_NAME) || user->password.len > 0 ||
+            user->n_certificates > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool last_users_apply(struct last_users *u, struct archive_state *state,
+                      bool spares_root, struct buf *removed)
+{
+    AUTO_BUF own = {};
+    size_t len = removed->len;
+
+    kvstore_save_users(state->store, &own);
+    for (size_t i = 0; i < u->n; i++) {
+        const struct history_end *e = &u->ends[i];
+        bool has_state = e->parted_at >= state->revision;
+
+        if (has_state || e->knows_shared) {
+            remove_lost(state->store, has_state ? &own : &e->shared, &e->users,
+                        spares_root, removed);
+        }
+    }
+    for (size_t i = 0; i < u->n; i++) {
+        const struct history_end *e = &u->ends[i];
+
+        if (e->parted_at < state->revision && !e->knows_shared) {
+            check_unshared(u, e, state->store, spares_root);
+        }
+    }
+    /* The state's checksum also covers its users and their rights. */
+    if (removed->len > len) {
+        state->sum = 0;
+    }
+    return !u->is_unsure || !has_logins(kvstore_users(state->store));
 }

@@ -1,9 +1,15 @@
-/* Finds out which users a cluster had in the end. A restore to an earlier
- * moment needs that, so as not to bring back logins that were removed later.
+/* Finds out which users a cluster had in the end. A restore needs that, so as
+ * not to bring back logins that were removed later.
  *
  * A cluster can have several ends. One is its own last state. The others are
- * the last states of the clusters that were restored from it, where people may
- * have removed more logins. */
+ * the last states of related timelines, such as the clusters that were restored
+ * from it. People may have removed more logins there:
+ *
+ *   A  ---+-----x---     x is the state that we restore
+ *         +--------- B
+ *
+ * B never had the logins that A added after they parted. So B has only removed
+ * what it lacks of the last state that both share. */
 
 #ifndef SRC_ARCHIVE_LAST_USERS_H
 #define SRC_ARCHIVE_LAST_USERS_H
@@ -11,28 +17,42 @@
 #include "src/archive/point_in_time.h"
 
 struct history_end {
+    char *path;       /* for messages; owned */
     struct buf users; /* in the format of kvstore_save_users */
-    /* These users say nothing about moments after this revision. For a restored
-     * cluster, it is the one that it was restored from, because that cluster
-     * never had the users that were added to the original afterwards. */
-    uint64_t revision;
+    /* The history has gone through the same states as the restored one up to
+     * this revision. It is 0 if we do not know where they parted. */
+    uint64_t parted_at;
+    /* The users at `parted_at`. The archive may no longer have that state. */
+    struct buf shared;
+    bool knows_shared;
 };
 
 struct last_users {
     struct history_end *ends; /* oldest first; owned */
     size_t n;
     size_t cap;
+    /* More logins may have been removed than we can see, for the reason in
+     * `why`. */
+    bool is_unsure;
+    struct errmsg why;
 };
 
-/* Find the ends of the cluster that has the moment q->at. If the last changes
- * are damaged or missing, we take the last state that we can rebuild. If no
- * cluster has the moment, we find nothing, and leave it to archive_read to say
- * so. Release *out even after an error.
+/* Find the ends of the cluster that has the moment q->at, in the whole archive.
+ * If the last changes of one are damaged or missing, we take the last state
+ * that we can rebuild. That and any error set out->is_unsure.
  *
  * We have to rebuild each of these states. So call this before archive_read,
  * because there may be no memory for two stores. */
-MUST_CHECK int last_users_read(const struct archive_query *q,
-                               struct last_users *out, struct errmsg *em);
+void last_users_read(const struct archive_query *q, struct last_users *out);
 void last_users_release(struct last_users *u);
+
+/* Remove from `state` all that was removed on the way to one of the ends.
+ * `spares_root` and `removed` are as for removed_logins_apply.
+ *
+ * Returns false if a login that remains may have been removed too. Then u->why
+ * says why we cannot tell, and the operator has to decide. */
+MUST_CHECK bool last_users_apply(struct last_users *u,
+                                 struct archive_state *state, bool spares_root,
+                                 struct buf *removed);
 
 #endif /* SRC_ARCHIVE_LAST_USERS_H */

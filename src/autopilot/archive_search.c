@@ -9,11 +9,13 @@
 
 #include <errno.h>
 
+#include "src/archive/last_users.h"
 #include "src/archive/redact.h"
 #include "src/base/alloc.h"
 #include "src/base/flag_names.h"
 #include "src/base/text.h"
 #include "src/autopilot/members_flag.h"
+#include "src/kv/users.h"
 
 /* Set the message in s->why. As in other messages, flags are spelled the way
  * the operator has given them. */
@@ -193,6 +195,38 @@ static enum archive_search_result read_state(struct archive_search *s)
     return ARCHIVE_SEARCH_UNUSABLE;
 }
 
+/* Like read_state, but without the logins and rights that were removed later.
+ * Our cluster may have been restored on other machines, and gone on there. */
+static enum archive_search_result read_without_removed(struct archive_search *s)
+{
+    const struct archive_query q = query_of(s);
+    AUTO(last_users_release) struct last_users last = {};
+    AUTO_BUF removed = {};
+
+    last_users_read(&q, &last);
+    if (read_state(s) != ARCHIVE_SEARCH_FOUND) {
+        return ARCHIVE_SEARCH_UNUSABLE;
+    }
+    const struct users *users = kvstore_users(s->state.store);
+    bool has_secret = users != nullptr && users->secrets.trusted.n > 0;
+
+    if (!last_users_apply(&last, &s->state, !has_secret, &removed)) {
+        AUTO_FREE char *why = xasprintf(
+            "cannot tell which logins were removed later: %s", last.why.text);
+
+        refuse_restore(s, ERR_REFUSED, why);
+        archive_state_release(&s->state);
+        return ARCHIVE_SEARCH_UNUSABLE;
+    }
+    if (removed.len > 0) {
+        buf_printf(&s->state.notes,
+                   "these logins and rights were removed later, and are left "
+                   "out:%s\n",
+                   buf_cstr(&removed));
+    }
+    return ARCHIVE_SEARCH_FOUND;
+}
+
 /* Find out which state a restore would bring back, and store that in
  * s->plan. */
 static enum archive_search_result plan_state(struct archive_search *s)
@@ -225,7 +259,7 @@ static enum archive_search_result plan_state(struct archive_search *s)
 static enum archive_search_result find(struct archive_search *s)
 {
     if (s->needs_state) {
-        return read_state(s);
+        return read_without_removed(s);
     }
     enum archive_search_result result = look(s);
 

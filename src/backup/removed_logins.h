@@ -14,13 +14,20 @@
 struct kvstore;
 struct users;
 
-/* Remove from `s` each user, login file, password, role and permission that
- * `later` lacks. `later` may be NULL. Set `spares_root` if the cluster has no
- * secret. The user root then keeps its password, or nobody might get in.
+/* The users of a cluster at two moments. Either may be NULL for none. */
+struct users_period {
+    const struct users *earlier;
+    const struct users *later;
+};
+
+/* Remove from `s` each user, login file, password, role and permission that was
+ * removed during `period`, or whose secret was dropped. Set `spares_root` if
+ * the cluster has no secret. The user root then keeps its password, or nobody
+ * might get in.
  *
  * Each removal is described in `out`, on an indented line that begins with a
  * newline. */
-void removed_logins_apply(struct kvstore *s, const struct users *later,
+void removed_logins_apply(struct kvstore *s, struct users_period period,
                           bool spares_root, struct buf *out);
 
 #endif /* SRC_BACKUP_REMOVED_LOGINS_H */

@@ -1,5 +1,6 @@
 """A cluster with a secret serves only logins, which `raftexample user` gives and takes."""
 
+import glob
 import json
 import os
 import re
@@ -369,12 +370,16 @@ class OwnCluster(Case):
         self.c = self.enterContext(SecretCluster(n, flags))
         self.nobody = self.c.secret.context()
 
-    def restore(self, *words):
-        """Replace the data of the only member, and return what the command prints."""
+    def lose_data(self):
         node = self.c.listed[0]
         wait_for(lambda: node.status()["archive"]["ok"], "a complete archive")
         self.assertEqual(node.stop(), 0)
         node.wipe()
+
+    def restore(self, *words):
+        """Replace the data of the only member, and return what the command prints."""
+        node = self.c.listed[0]
+        self.lose_data()
         said = self.command("restore", *words, *node.command()[1:], env={})
         self.c.start()
         return said
@@ -398,6 +403,63 @@ class OwnCluster(Case):
         self.assertEqual(statuses(), [204, 401, 401])
         self.restore(archive, "--at", at, "--old-logins")
         self.assertEqual(statuses(), [204, 204, 204])
+
+    def test_restore_keeps_the_removals_of_later_timelines(self):
+        """The second timeline removes one login, and never has another."""
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        self.start(1, archive=archive)
+        node = self.c.listed[0]
+        logins = [self.add(name, "--write", "/a") for name in ("stays", "leaves")]
+        early, _ = (re.search(r"revision (\d+)", self.command("put", "/a", value))[1] for value in "12")
+        logins.append(self.add("newer", "--write", "/a"))
+        late = re.search(r"revision (\d+)", self.command("put", "/a", "3"))[1]
+        self.restore(archive, "--at", early)
+        self.command("user", "remove", "leaves")
+        self.command("put", "/a", "4")
+        self.lose_data()
+        first, second = sorted(glob.glob(archive + "/*"), key=os.path.getmtime)
+
+        def restore(*words, status=0):
+            said = self.command("restore", *words, *node.command()[1:], env={}, status=status)
+            self.assertEqual(os.path.exists(node.data), status == 0)
+            if status == 0:
+                node.wipe()
+            return said
+
+        for words in ([archive, "--at", late], [first, "--at", late], [first]):
+            with self.subTest(words):
+                said = restore(*words)
+                self.assertIn("\n  leaves: the whole user", said)
+                self.assertEqual(re.findall(r"\n  (\w+): the file", said), ["newer", "stays"])
+
+        with self.subTest("the end of the second timeline is damaged"), tempfile.TemporaryDirectory() as copy:
+            shutil.copytree(archive, copy, dirs_exist_ok=True)
+            for path in glob.glob(os.path.join(copy, os.path.basename(second), "*", "*.gz")):
+                os.truncate(path, os.path.getsize(path) - 12)
+            self.assertIn("add --old-logins", restore(copy, "--at", late, status=1))
+            self.assertIn("\n  leaves: the file", restore(copy, "--at", late, "--old-logins"))
+
+        self.command("restore", archive, "--at", late, *node.command()[1:], env={})
+        self.c.start()
+        self.assertEqual([self.status(login, "PUT", "/a") for login in logins], [204, 401, 204])
+
+    def test_automatic_restore_keeps_the_removals_of_a_cluster_on_other_machines(self):
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        self.start(1, archive=archive)
+        logins = [self.add(name, "--write", "/a") for name in ("stays", "leaves")]
+        self.command("put", "/a", "1")
+        self.lose_data()
+        with SecretCluster(1, {"archive": archive}, start=False) as moved:
+            node = moved.listed[0]
+            moved.flags["secret"], moved.tls, moved.node_tls = self.c.secret.path, self.c.tls, self.c.node_tls
+            self.command("restore", archive, *node.command()[1:], env={})
+            moved.start()
+            node.call("auth/user/delete", name="leaves")
+            wait_for(lambda: node.status()["archive"]["ok"], "a complete archive")
+            self.assertEqual(node.stop(), 0)
+        self.c.flags["if_empty"] = "restore"
+        self.c.start()
+        self.assertEqual([self.status(login, "PUT", "/a") for login in logins], [204, 401])
 
     def test_open_cluster_is_closed_by_its_last_member(self):
         self.start(3, insecure=True)

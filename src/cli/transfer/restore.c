@@ -9,7 +9,6 @@
 #include "src/archive/last_users.h"
 #include "src/backup/etcd_snapshot.h"
 #include "src/backup/new_cluster.h"
-#include "src/backup/removed_logins.h"
 #include "src/backup/etcd_restore.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -25,53 +24,43 @@
 
 /* --- reading the state --- */
 
-/* Apply the removals that led to each of the ends in `last`, and list them in
- * `removed`. */
-static void remove_logins(const struct source *s, const struct last_users *last,
-                          bool has_secret, struct buf *removed)
-{
-    struct kvstore *later = kvstore_new(0);
+/* What an archive shows of the logins and rights that were removed later. */
+struct removals {
+    struct buf list; /* those that we leave out */
+    bool is_unsure;  /* there may be more, for the reason in `why` */
+    struct errmsg why;
+};
 
-    for (size_t i = 0; i < last->n; i++) {
-        if (last->ends[i].revision >= s->state.revision &&
-            kvstore_load_users(later, buf_bytes(&last->ends[i].users))) {
-            removed_logins_apply(s->state.store, kvstore_users(later),
-                                 !has_secret, removed);
-        }
-    }
-    kvstore_free(later);
+static void removals_release(struct removals *r)
+{
+    buf_release(&r->list);
 }
 
 /* Like source_read, but without the logins and rights that the archive shows to
  * have been removed later. */
 static int read_without_removed(struct source *s, bool has_secret,
-                                struct buf *removed, struct errmsg *em)
+                                struct removals *removed, struct errmsg *em)
 {
     AUTO(last_users_release) struct last_users last = {};
-    struct errmsg why;
-    int last_rc = last_users_read(&s->query, &last, &why);
+
+    last_users_read(&s->query, &last);
     int rc = source_read(s, em);
 
-    if (rc == 0 && last_rc == 0) {
-        remove_logins(s, &last, has_secret, removed);
-    } else if (rc == 0 && kvstore_users(s->state.store) != nullptr) {
-        (void)errmsg_text(
-            em, 0, "cannot tell which logins were removed later: %s", why.text);
-        rc = errmsg_add_advice(em, last_rc,
-                               ". To restore all logins of that moment, add "
-                               "--old-logins");
+    if (rc == 0) {
+        removed->is_unsure =
+            !last_users_apply(&last, &s->state, !has_secret, &removed->list);
+        removed->why = last.why;
     }
     return rc;
 }
 
-/* Load the state. With --without-users, drop its users. Any logins and rights
- * that we leave out are listed in `removed`. */
-static int read_state(struct source *s, bool has_secret, struct buf *removed,
-                      struct errmsg *em)
+/* Load the state. With --without-users, drop its users. */
+static int read_state(struct source *s, bool has_secret,
+                      struct removals *removed, struct errmsg *em)
 {
     const char *from = s->query.dir;
-    bool checks_logins = !s->is_backup && !moment_is_last(&s->query.at) &&
-                         !s->c->old_logins && !s->c->without_users;
+    bool checks_logins =
+        !s->is_backup && !s->c->old_logins && !s->c->without_users;
     enum vfs_kind kind;
 
     local_time_announce("--at", s->c->at, s->query.at.second);
@@ -209,24 +198,29 @@ static void put_logins(const struct source *s, struct buf *out)
     }
 }
 
-/* Unlike an archive, a backup does not know which of its logins were removed
- * later. Only the operator can tell. */
-static int confirm_logins(const struct source *s, struct errmsg *em)
+/* A backup does not know which of its logins were removed later, and an archive
+ * may be unsure. Then only the operator can tell. */
+static int confirm_logins(const struct source *s,
+                          const struct removals *removed, struct errmsg *em)
 {
-    struct buf list = {};
+    AUTO_BUF list = {};
 
-    if (s->is_backup && !s->c->old_logins) {
-        list_logins(s, &list);
-    }
-    if (list.len == 0) {
+    list_logins(s, &list);
+    if (!removed->is_unsure &&
+        (!s->is_backup || s->c->old_logins || list.len == 0)) {
         return 0;
     }
     progress_line_clear();
-    (void)fprintf(stderr,
-                  "the backup has these logins, and cannot know which of them "
-                  "were removed later:%s\n",
-                  buf_cstr(&list));
-    buf_release(&list);
+    if (s->is_backup) {
+        (void)fprintf(stderr,
+                      "the backup has these logins, and cannot know which of "
+                      "them were removed later:%s\n",
+                      buf_cstr(&list));
+    } else {
+        (void)fprintf(stderr,
+                      "cannot tell which logins were removed later: %s%s\n",
+                      removed->why.text, buf_cstr(&list));
+    }
     if (uv_guess_handle(0) == UV_TTY &&
         terminal_confirm("let them work again")) {
         return 0;
@@ -288,14 +282,13 @@ static struct entry_id position_of(const struct source *s)
 static int write_member(const struct source *s, const struct options *o,
                         struct bytes removed, struct errmsg *em)
 {
-    /* The state's checksum also covers its users and their rights. */
-    bool is_exact = !s->c->without_users && removed.len == 0;
     struct new_cluster c = {
         .store = s->state.store,
         .index = position_of(s).index,
         .term = position_of(s).term,
         .lineage = &s->backup.lineage,
-        .parent.sum = is_exact ? s->state.sum : 0,
+        /* The state's checksum also covers its users and their rights. */
+        .parent.sum = s->c->without_users ? 0 : s->state.sum,
         .original = s->state.original,
         .meter = &progress_line,
     };
@@ -324,7 +317,7 @@ static int write_member(const struct source *s, const struct options *o,
 static int restore_member(const struct command_line *c, const struct options *o,
                           struct errmsg *em)
 {
-    AUTO_BUF removed = {};
+    AUTO(removals_release) struct removals removed = {};
     struct source s;
     int rc = new_cluster_check(o, em);
 
@@ -338,9 +331,9 @@ static int restore_member(const struct command_line *c, const struct options *o,
         rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
     }
-    rc = rc < 0 ? rc : confirm_logins(&s, em);
+    rc = rc < 0 ? rc : confirm_logins(&s, &removed, em);
     rc = rc < 0 ? rc : service_dirs_make(c, o, em);
-    rc = rc < 0 ? rc : write_member(&s, o, buf_bytes(&removed), em);
+    rc = rc < 0 ? rc : write_member(&s, o, buf_bytes(&removed.list), em);
     source_close(&s);
     return rc;
 }
@@ -395,7 +388,7 @@ static int check_snapshot_flags(const struct command_line *c, struct errmsg *em)
 
 static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 {
-    AUTO_BUF removed = {};
+    AUTO(removals_release) struct removals removed = {};
     struct source s;
     int rc = check_snapshot_flags(c, em);
 
@@ -407,7 +400,10 @@ static int restore_snapshot(const struct command_line *c, struct errmsg *em)
     source_open(&s, c);
     s.scratch_dir = dir;
     rc = read_state(&s, false, &removed, em);
-    rc = rc < 0 ? rc : write_snapshot(&s, buf_bytes(&removed), em);
+    if (rc == 0 && !s.is_backup) {
+        rc = confirm_logins(&s, &removed, em);
+    }
+    rc = rc < 0 ? rc : write_snapshot(&s, buf_bytes(&removed.list), em);
     source_close(&s);
     return rc;
 }

@@ -1,6 +1,6 @@
 /* Goal: a restored state keeps only the logins and rights that a later state
- * has too, and gains none. Method: two stores with the same users, of which the
- * later one gets further changes. */
+ * has not removed, and gains none. Method: three stores with the same users.
+ * The later one gets further changes, and so may the restored one. */
 
 #include "src/backup/removed_logins.h"
 
@@ -9,9 +9,11 @@
 #include "src/kv/users.h"
 #include "tests/lib/test.h"
 
-#define T text_bytes
+#define T      text_bytes
+#define ISSUER "raftexample 1f0c52ab"
 
 static struct kvstore *restored;
+static struct kvstore *earlier;
 static struct kvstore *later;
 static struct buf said;
 
@@ -38,7 +40,7 @@ static void add_file(struct kvstore *s, uint8_t n, struct auth_permission p)
 {
     const uint8_t fingerprint[USER_FINGERPRINT_SIZE] = {n};
     const struct auth_certificate file = {
-        {fingerprint, sizeof(fingerprint)}, T("ca"), 1, 86400 * (uint64_t)n};
+        {fingerprint, sizeof(fingerprint)}, T(ISSUER), 1, 86400 * (uint64_t)n};
 
     change(s, (struct auth_change){.kind = AUTH_LOGIN_ADD,
                                    .name = T("anna"),
@@ -72,12 +74,14 @@ static struct kvstore *new_store(void)
 static void setup(void **state)
 {
     restored = new_store();
+    earlier = new_store();
     later = new_store();
 }
 
 static void teardown(void **state)
 {
     kvstore_free(restored);
+    kvstore_free(earlier);
     kvstore_free(later);
     buf_release(&said);
 }
@@ -87,7 +91,10 @@ FIXTURE(setup, teardown);
 static const char *apply(bool spares_root)
 {
     buf_reset(&said);
-    removed_logins_apply(restored, kvstore_users(later), spares_root, &said);
+    removed_logins_apply(
+        restored,
+        (struct users_period){kvstore_users(earlier), kvstore_users(later)},
+        spares_root, &said);
     return buf_cstr(&said);
 }
 
@@ -138,20 +145,51 @@ TEST(test_changed_password_is_removed_and_not_copied)
     assert_int_equal(find(restored, "root")->password.len, 0);
 }
 
-/* The restored state is older than the record of secrets, so it would assign
- * the password to the new secret. */
-TEST(test_password_of_a_dropped_secret)
+static void trust_only(struct kvstore *s, uint64_t id)
 {
-    for (uint64_t id = 1; id <= 2; id++) {
-        change(later, (struct auth_change){.kind = AUTH_SECRETS,
-                                           .secrets = &id,
-                                           .n_secrets = 1});
-        assert_string_equal(
-            apply(true),
-            id == 1 ? ""
-                    : "\n  ben: a password, which has ended with its secret");
-    }
+    change(s, (struct auth_change){
+                  .kind = AUTH_SECRETS, .secrets = &id, .n_secrets = 1});
+}
+
+/* The restored state is older than the record of secrets, so it would assign
+ * the password to the new secret. The third file is in no other state. */
+TEST(test_logins_of_a_dropped_secret)
+{
+    add_file(restored, 3, shop());
+    trust_only(later, secret_id_of_name(T(ISSUER)));
+    assert_string_equal(apply(true), "");
+    trust_only(later, 2);
+    assert_string_equal(
+        apply(true),
+        "\n  anna: the file 010000000000, which has ended with its secret"
+        "\n  anna: the file 020000000000, which has ended with its secret"
+        "\n  anna: the file 030000000000, which has ended with its secret"
+        "\n  ben: a password, which has ended with its secret");
+    assert_int_equal(find(restored, "anna")->n_certificates, 0);
     assert_int_equal(find(restored, "ben")->password.len, 0);
+}
+
+/* The restored state has gone another way than the later one. */
+TEST(test_what_the_later_state_never_had_stays)
+{
+    const struct auth_permission wide = {PERMISSION_BOTH, T("/"), T("0")};
+
+    add_file(restored, 3, wide);
+    set_password(restored, "ben", "own");
+    change(restored, (struct auth_change){.kind = AUTH_LOGIN_ADD,
+                                          .name = T("new"),
+                                          .secret = T("own"),
+                                          .is_admin = true});
+    assert_string_equal(apply(false), "");
+
+    add_file(
+        later, 2,
+        (struct auth_permission){PERMISSION_READ, T("/shop/"), T("/shop0")});
+    set_password(later, "ben", "new");
+    assert_non_null(strstr(apply(false), "ben: a password, which was changed"));
+    assert_false(anna_may(PERMISSION_WRITE, "/shop/a"));
+    assert_true(anna_may(PERMISSION_READ, "/other"));
+    assert_true(user_is_root(find(restored, "new")));
 }
 
 TEST(test_revoked_roles)
@@ -185,7 +223,9 @@ TEST(test_revoked_permissions)
 /* The later cluster may have been restored without its users. */
 TEST(test_cluster_stays_closed_if_no_user_is_left)
 {
-    removed_logins_apply(restored, NULL, false, &said);
+    removed_logins_apply(
+        restored, (struct users_period){.earlier = kvstore_users(earlier)},
+        false, &said);
     assert_int_equal(kvstore_users(restored)->users.n, 1);
     assert_true(kvstore_has_users_on(restored));
 }
