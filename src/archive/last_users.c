@@ -3,6 +3,7 @@
 
 #include "src/archive/last_users.h"
 
+#include "src/archive/change_chain.h"
 #include "src/archive/timeline_choice.h"
 #include "src/backup/removed_logins.h"
 #include "src/base/alloc.h"
@@ -60,10 +61,18 @@ static void doubt(struct last_users *u, const struct errmsg *why)
     }
 }
 
-/* Append the users at `p` to `users`. Returns false if we cannot rebuild that
+static void add_earlier(struct history_end *e, const struct kvstore *s)
+{
+    e->earlier =
+        xrealloc_array(e->earlier, e->n_earlier + 1, sizeof(*e->earlier));
+    e->earlier[e->n_earlier] = (struct buf){};
+    kvstore_save_users(s, &e->earlier[e->n_earlier++]);
+}
+
+/* Add the users at `p` to e->earlier. Returns false if we cannot rebuild that
  * state. */
 static bool read_shared(const struct search *s, struct place p,
-                        struct buf *users)
+                        struct history_end *e)
 {
     struct archive_query q = *s->q;
     AUTO(run_set_release) struct run_set history = {};
@@ -80,8 +89,65 @@ static bool read_shared(const struct search *s, struct place p,
         state.is_damaged) {
         return false;
     }
-    kvstore_save_users(state.store, users);
+    add_earlier(e, state.store);
     return true;
+}
+
+static uint64_t lowered_at(const struct kvstore *s)
+{
+    return kvstore_users(s) == nullptr ? 0 : kvstore_users(s)->lowered_at;
+}
+
+/* Read the lines of `run` from e->parted_at up to the revision `last`. Add to
+ * e->earlier the users before each removal, and those in the end. Returns false
+ * if lines are missing. */
+static bool read_removals(const struct search *s, const struct run *run,
+                          uint64_t last, struct history_end *e)
+{
+    struct kvstore *before = kvstore_new(0);
+    struct kvstore *after = kvstore_new(0);
+    struct chain chain;
+    struct line l;
+
+    chain_open(&chain, s->all->catalog, run, run->first);
+    while (chain.at.revision <= last && chain_next(&chain, &l)) {
+        if (l.kind != LINE_USERS || l.revision < e->parted_at ||
+            l.revision > last || !kvstore_load_users(after, l.users)) {
+            continue;
+        }
+        if (lowered_at(after) != lowered_at(before)) {
+            add_earlier(e, before);
+        }
+        (void)kvstore_load_users(before, l.users);
+    }
+    add_earlier(e, before);
+    bool is_complete =
+        chain.at.revision > last || legacy_same_point(chain.at, run->tip);
+
+    chain_close(&chain);
+    kvstore_free(before);
+    kvstore_free(after);
+    return is_complete &&
+           !(run_follows_gap(run) && run->first.revision > e->parted_at);
+}
+
+/* After a restore, people add again the users that it has left out, and may
+ * later remove them. Neither end shows that, so we go through all lines that
+ * led from e->parted_at to `p`. Returns false if some are missing. */
+static bool read_since_parting(const struct search *s, struct place p,
+                               struct history_end *e)
+{
+    bool is_complete = true;
+
+    for (; p.run != nullptr && p.point.revision > e->parted_at;
+         p = origin_of(s->all, p)) {
+        for (const struct run *run = p.run;
+             run != nullptr && run->tip.revision >= e->parted_at;
+             run = run->previous) {
+            is_complete &= read_removals(s, run, p.point.revision, e);
+        }
+    }
+    return is_complete;
 }
 
 /* Fill e->users from the last state of the history that ends with `end`.
@@ -130,7 +196,8 @@ static void add_end(const struct search *s, const struct run *end)
     uint64_t revision = s->q->at.revision;
 
     if (e.parted_at < (revision != 0 ? revision : s->run->tip.revision)) {
-        e.knows_shared = read_shared(s, parting, &e.shared);
+        e.knows_earlier = read_shared(s, parting, &e);
+        e.knows_earlier &= read_since_parting(s, (struct place){end, last}, &e);
     }
     u->ends = xgrow(u->ends, &u->cap, u->n + 1, sizeof(*u->ends));
     u->ends[u->n++] = e;
@@ -249,9 +316,14 @@ void last_users_read(const struct archive_query *q, struct last_users *out)
 void last_users_release(struct last_users *u)
 {
     for (size_t i = 0; i < u->n; i++) {
-        xfree(u->ends[i].path);
-        buf_release(&u->ends[i].users);
-        buf_release(&u->ends[i].shared);
+        struct history_end *e = &u->ends[i];
+
+        for (size_t k = 0; k < e->n_earlier; k++) {
+            buf_release(&e->earlier[k]);
+        }
+        xfree(e->earlier);
+        xfree(e->path);
+        buf_release(&e->users);
     }
     xfree(u->ends);
     *u = (struct last_users){};
@@ -269,12 +341,12 @@ static struct kvstore *store_of(const struct buf *users)
     return s;
 }
 
-/* Remove from `s` what `shared` has, and `later` lacks. */
-static void remove_lost(struct kvstore *s, const struct buf *shared,
+/* Remove from `s` what `earlier` has, and `later` lacks. */
+static void remove_lost(struct kvstore *s, const struct buf *earlier,
                         const struct buf *later, bool spares_root,
                         struct buf *removed)
 {
-    struct kvstore *before = store_of(shared);
+    struct kvstore *before = store_of(earlier);
     struct kvstore *after = store_of(later);
 
     removed_logins_apply(
@@ -284,7 +356,7 @@ static void remove_lost(struct kvstore *s, const struct buf *shared,
     kvstore_free(after);
 }
 
-/* We do not know which users the history `e` began with. If it lacks anything
+/* We do not know all users that the history `e` has had. If it lacks anything
  * that `s` has, it may have removed that, or never have had it. */
 static void check_unshared(struct last_users *u, const struct history_end *e,
                            const struct kvstore *s, bool spares_root)
@@ -330,17 +402,19 @@ bool last_users_apply(struct last_users *u, struct archive_state *state,
     kvstore_save_users(state->store, &own);
     for (size_t i = 0; i < u->n; i++) {
         const struct history_end *e = &u->ends[i];
-        bool has_state = e->parted_at >= state->revision;
 
-        if (has_state || e->knows_shared) {
-            remove_lost(state->store, has_state ? &own : &e->shared, &e->users,
-                        spares_root, removed);
+        if (e->parted_at >= state->revision) {
+            remove_lost(state->store, &own, &e->users, spares_root, removed);
+        }
+        for (size_t k = 0; k < e->n_earlier; k++) {
+            remove_lost(state->store, &e->earlier[k], &e->users, spares_root,
+                        removed);
         }
     }
     for (size_t i = 0; i < u->n; i++) {
         const struct history_end *e = &u->ends[i];
 
-        if (e->parted_at < state->revision && !e->knows_shared) {
+        if (e->parted_at < state->revision && !e->knows_earlier) {
             check_unshared(u, e, state->store, spares_root);
         }
     }

@@ -9,7 +9,7 @@
  *         +--------- B
  *
  * B never had the logins that A added after they parted. So B has only removed
- * what it lacks of the last state that both share. */
+ * what it lacks of the last state that both share, or of its own states. */
 
 #ifndef SRC_ARCHIVE_LAST_USERS_H
 #define SRC_ARCHIVE_LAST_USERS_H
@@ -22,9 +22,10 @@ struct history_end {
     /* The history has gone through the same states as the restored one up to
      * this revision. It is 0 if we do not know where they parted. */
     uint64_t parted_at;
-    /* The users at `parted_at`. The archive may no longer have that state. */
-    struct buf shared;
-    bool knows_shared;
+    /* The users at `parted_at`, and before each later removal. */
+    struct buf *earlier; /* owned */
+    size_t n_earlier;
+    bool knows_earlier; /* the archive still has all of these states */
 };
 
 struct last_users {

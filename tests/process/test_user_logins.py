@@ -405,16 +405,20 @@ class OwnCluster(Case):
         self.assertEqual(statuses(), [204, 204, 204])
 
     def test_restore_keeps_the_removals_of_later_timelines(self):
-        """The second timeline removes one login, and never has another."""
+        """The second timeline removes a login that it has inherited, and a user that it has added
+        again. It never has the user `newer`."""
         archive = self.enterContext(tempfile.TemporaryDirectory())
         self.start(1, archive=archive)
         node = self.c.listed[0]
         logins = [self.add(name, "--write", "/a") for name in ("stays", "leaves")]
         early, _ = (re.search(r"revision (\d+)", self.command("put", "/a", value))[1] for value in "12")
-        logins.append(self.add("newer", "--write", "/a"))
+        logins += [self.add(name, "--write", "/a") for name in ("newer", "twice")]
         late = re.search(r"revision (\d+)", self.command("put", "/a", "3"))[1]
         self.restore(archive, "--at", early)
-        self.command("user", "remove", "leaves")
+        os.remove(self.path("twice.pem"))
+        self.add("twice", "--write", "/a")
+        for name in ("leaves", "twice"):
+            self.command("user", "remove", name)
         self.command("put", "/a", "4")
         self.lose_data()
         first, second = sorted(glob.glob(archive + "/*"), key=os.path.getmtime)
@@ -441,7 +445,7 @@ class OwnCluster(Case):
 
         self.command("restore", archive, "--at", late, *node.command()[1:], env={})
         self.c.start()
-        self.assertEqual([self.status(login, "PUT", "/a") for login in logins], [204, 401, 204])
+        self.assertEqual([self.status(login, "PUT", "/a") for login in logins], [204, 401, 204, 401])
 
     def test_automatic_restore_keeps_the_removals_of_a_cluster_on_other_machines(self):
         archive = self.enterContext(tempfile.TemporaryDirectory())
