@@ -20,51 +20,6 @@
 
 /* --- describing the state that was read --- */
 
-/* If the history of `run` goes on after `revision`, describe those newer
- * changes in r->out->later. Does nothing if that field is already filled. */
-static void leave_out(const struct reading *r, const struct run *run,
-                      uint64_t revision)
-{
-    struct archive_later *later = &r->out->later;
-    const struct run *end = run_history_end(run);
-    uint64_t last = end->tip.revision;
-
-    if (later->n_revisions > 0 || revision == 0 || last <= revision) {
-        return;
-    }
-    *later = (struct archive_later){.n_revisions = last - revision,
-                                    .revision = last,
-                                    .second = end->seen,
-                                    .dir = run_history_path(r->all, end)};
-    for (size_t i = 0; i < end->files.n; i++) {
-        const struct archive_file *f = &end->files.items[i].f;
-
-        if (f->to.revision == last && f->until != 0 &&
-            f->until < later->second) {
-            later->second = f->until;
-        }
-    }
-}
-
-static void find_later(const struct reading *r)
-{
-    const struct runs *all = r->all;
-    const struct run *run = r->replay.run;
-    const struct run *parent = run_parent(all, run);
-
-    leave_out(r, run, r->out->revision);
-    for (const struct run *it = all->items; it < all->items + all->n; it++) {
-        if (it->cluster_index != run->cluster_index &&
-            run_descends(all, it, run)) {
-            leave_out(r, it, it->first.revision);
-        }
-    }
-    if (parent != nullptr) {
-        leave_out(r, parent, run->origin->point.revision);
-    }
-    r->out->later.has_rest = run_history_end(run)->has_rest;
-}
-
 /* Report that the newest changes in the archive cannot be read. */
 static void note_damage(const struct reading *r)
 {
@@ -188,7 +143,7 @@ static void take_state(struct reading *r)
     for (size_t i = 0; i < r->all->n; i++) {
         out->bytes += run_bytes(&r->all->items[i]);
     }
-    find_later(r);
+    reading_find_later(r);
     add_notes(r);
 }
 
@@ -478,6 +433,19 @@ static int answer(struct reading *r, struct errmsg *em)
     return rc;
 }
 
+/* If we may not list the whole archive, the named cluster has to do. */
+static int open_catalog(const struct archive_query *q, struct catalog *out,
+                        struct errmsg *em)
+{
+    if (q->lists_all) {
+        if (catalog_open_all(q->fs, q->s3, q->keys, q->dir, out, em) == 0) {
+            return 0;
+        }
+        catalog_release(out);
+    }
+    return catalog_open(q->fs, q->s3, q->keys, q->dir, out, em);
+}
+
 /* Make one attempt to list and read the archive. Sets *is_stale if the caller
  * should try again, because a file was deleted after we listed it. We never ask
  * for that once q->cb has received a change. */
@@ -487,7 +455,7 @@ static int read_once(const struct archive_query *q, struct archive_state *out,
     AUTO(catalog_release) struct catalog catalog = {};
     struct runs all;
     struct reading r = {.q = q, .all = &all, .out = out};
-    int rc = catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, em);
+    int rc = open_catalog(q, &catalog, em);
 
     *out = (struct archive_state){};
     if (rc == 0) {
@@ -540,7 +508,10 @@ void archive_state_release(struct archive_state *s)
     xfree(s->folder);
     xfree(s->dir);
     original_release(&s->original);
-    xfree(s->later.dir);
+    for (size_t i = 0; i < s->n_later; i++) {
+        xfree(s->later[i].dir);
+    }
+    xfree(s->later);
     buf_release(&s->notes);
     for (size_t i = 0; i < s->n_choices; i++) {
         xfree(s->choices[i].dir);

@@ -73,6 +73,9 @@ struct archive_query {
     /* The caller only wants to know whether `since` is uncertain. We stop at
      * the first change that is surely after it, and may return no state. */
     bool only_checks_since;
+    /* List all clusters, even if `dir` names one. archive_state.later then
+     * includes the clusters that were restored from it. */
+    bool lists_all;
     void *arg;
     struct archive_own own;
     /* Set only for --if-empty restore, where members look for their own
@@ -94,15 +97,14 @@ struct archive_choice {
     char *text;               /* description for the user; owned */
 };
 
-/* Describes newer changes that are in the archive, but not in the state that we
+/* Describes the changes of one history that are newer than the state that we
  * read. They may simply come later in the same history. They may also have been
  * thrown away by a restore, or belong to a cluster that replaced this one. */
 struct archive_later {
-    uint64_t n_revisions; /* 0 if there are none */
-    uint64_t revision;    /* the last of these revisions */
-    int64_t second;       /* all of them were made by this time; 0 if unknown */
-    char *dir;            /* path to restore them from; owned */
-    bool has_rest;        /* more may follow, in files that we cannot read */
+    uint64_t since; /* they follow this revision */
+    uint64_t n_revisions;
+    int64_t second; /* all of them were made by this time; 0 if unknown */
+    char *dir;      /* path to restore them from; owned */
 };
 
 struct archive_state {
@@ -135,7 +137,9 @@ struct archive_state {
     /* If the archive lacks some of the changes that the query asked for, this
      * is the last missing revision. Otherwise it is 0. */
     uint64_t missing;
-    struct archive_later later;
+    struct archive_later *later; /* the state's own history is first; owned */
+    size_t n_later;
+    bool has_rest;  /* more changes may follow, in files that we cannot read */
     uint64_t bytes; /* total size of the files in all runs */
 
     char *dir; /* path to restore this state from; owned */

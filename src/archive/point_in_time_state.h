@@ -2,6 +2,7 @@
  *
  *   point_in_time.c   replays the runs that cover the requested moment
  *   change_list.c     passes the changes to archive_query.cb
+ *   later_changes.c   finds the changes that are newer than the answer
  *   restore_checks.c  checks that it is safe to answer with the chosen run
  *   query_errors.c    builds errors that suggest what to read instead */
 
@@ -59,6 +60,11 @@ MUST_CHECK int reading_list_changes(struct reading *r, struct errmsg *em);
  * the query does not need them. `until` is the time until which that revision
  * was the newest, or 0. Returns whether the query needs them. */
 bool reading_add_hole(struct reading *r, uint64_t revision, int64_t until);
+
+/* --- later_changes.c --- */
+
+/* Fill r->out->later and r->out->has_rest for the state in r->out. */
+void reading_find_later(const struct reading *r);
 
 /* --- restore_checks.c --- */
 

@@ -183,9 +183,9 @@ static void warn_of_losses(const struct seat_dir *d,
     time_text_print(s->until != 0 ? s->until : s->second, time);
     log_warn(d->cfg.lg, "restoring the state of %s; later writes are lost",
              time);
-    if (s->later.n_revisions > 0) {
+    for (size_t i = 0; i < s->n_later; i++) {
         log_warn(d->cfg.lg, "%" PRIu64 " later revisions in %s are left out",
-                 s->later.n_revisions, s->later.dir);
+                 s->later[i].n_revisions, s->later[i].dir);
     }
 }
 

@@ -17,6 +17,7 @@ from tests.lib.python.archives import bases_in, replace_data, text_of, wait_arch
 from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, command, run, start_command
+from tests.lib.python.ports import free_port
 from tests.lib.python.settings import PATIENCE, SEED
 from tests.lib.python.waiting import wait_for
 
@@ -260,8 +261,8 @@ class Archive(unittest.TestCase):
                 said = replace_data(c, archive, "--at", early)
                 self.assertRegex(said, r"as of \S+\+09:00, [\d.]+ \w+ ago")
                 self.assertIn("left out: 3 later revisions, the last one at 20", said)
-                words = re.search(r"To list them: raftexample (.*)", said)[1].split()
-                self.assertEqual(command(*words).count("new: late"), 2)
+                (left_out,) = self.list_left_out(said)
+                self.assertEqual(left_out.count("new: late"), 2)
                 n = len(bases_in(archive))
                 c.start()
                 c.hurry_until(lambda n=n: len(bases_in(archive)) > n, "a new base")
@@ -273,7 +274,19 @@ class Archive(unittest.TestCase):
                     self.check_question(c, archive, original)
             said = replace_data(c, archive)
             self.assertIn("has 2 keys", said)
-            self.assertIn("left out: 3 later", said)
+            self.assertIn("the archive has no newer changes", said)
+            for source in (archive, original):
+                said = replace_data(c, source, "--at", early + 1)
+                self.assertEqual(re.findall(r"left out: (\d+) later", said), ["2", "2"])
+                own, restored = self.list_left_out(said)
+                self.assertEqual(
+                    [(text.count("new: late"), "/new" in text) for text in (own, restored)], [(1, False), (0, True)]
+                )
+
+    def list_left_out(self, said):
+        """Run the commands that a restore has printed, in a shell that has the URL of a cluster."""
+        env = {"RAFTEXAMPLE_URL": "http://127.0.0.1:%d" % free_port()}
+        return [command(*line.split(), env=env) for line in re.findall(r"To list them: raftexample (.*)", said)]
 
     def check_question(self, c, archive, original):
         said = command("export", archive, status=1)

@@ -63,6 +63,7 @@ static int read_state(struct source *s, bool has_secret,
         !s->is_backup && !s->c->old_logins && !s->c->without_users;
     enum vfs_kind kind;
 
+    s->query.lists_all = true;
     local_time_announce("--at", s->c->at, s->query.at.second);
     int rc = checks_logins ? read_without_removed(s, has_secret, removed, em)
                            : source_read(s, em);
@@ -93,32 +94,38 @@ static void put_source_flags(const struct source *s, struct buf *out)
     age_keys_put_flag(out, s->query.keys);
 }
 
-/* Tell the user which later changes in the archive are not part of the restored
- * state. */
-static void put_later(const struct source *source, struct buf *out)
+static void put_left_out(const struct source *s,
+                         const struct archive_later *later, struct buf *out)
 {
-    const struct archive_state *s = &source->state;
-    const struct archive_query *q = &source->query;
-    const struct archive_later *later = &s->later;
     char time[TIME_TEXT_ZONE_SIZE];
 
-    if (later->n_revisions == 0) {
-        buf_append_str(out, later->has_rest
-                                ? "\nall later changes are left out"
-                                : "\nthe archive has no newer changes of keys: "
-                                  "any writes after this time are lost");
-        return;
-    }
     buf_printf(out, "\nleft out: %" PRIu64 " later revision%s",
                later->n_revisions, later->n_revisions == 1 ? "" : "s");
     if (later->second != 0) {
         buf_printf(out, ", the last one at %s",
-                   time_text_print_in(later->second, q->zone, time));
+                   time_text_print_in(later->second, s->query.zone, time));
     }
     buf_append_str(out, ". To list them: raftexample changes");
     text_put_shell_word(out, later->dir);
-    put_source_flags(source, out);
-    buf_printf(out, " --since %" PRIu64, s->revision);
+    /* If RAFTEXAMPLE_URL is set, a path alone could be a prefix of keys. */
+    buf_append_str(out, " /");
+    put_source_flags(s, out);
+    buf_printf(out, " --since %" PRIu64, later->since);
+}
+
+/* Tell the user which later changes in the archive are not part of the restored
+ * state, with one line for each timeline. */
+static void put_later(const struct source *s, struct buf *out)
+{
+    for (size_t i = 0; i < s->state.n_later; i++) {
+        put_left_out(s, &s->state.later[i], out);
+    }
+    if (s->state.n_later == 0) {
+        buf_append_str(out, s->state.has_rest
+                                ? "\nall later changes are left out"
+                                : "\nthe archive has no newer changes of keys: "
+                                  "any writes after this time are lost");
+    }
 }
 
 /* Describe the restored state, its age, and the changes that it lacks. */

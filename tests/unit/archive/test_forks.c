@@ -270,8 +270,12 @@ TEST(test_a_trial_is_not_the_newest_history)
     put(real, 210, "3");
     finish(real, 220);
     expect("ar", LAST, "3");
-    assert_int_equal(got.later.revision, 3);
+    assert_int_equal(got.n_later, 0);
+    /* Both other changes are newer than the last write of this state. */
     expect("ar", 205, "1");
+    assert_int_equal(got.n_later, 2);
+    assert_int_equal(got.later[0].since, 2000);
+    assert_int_equal(got.later[1].since, 2);
     expect(real->dir, 25, "2");
     expect(trial->dir, LAST, "1");
     refuse("ar", 60, 3);

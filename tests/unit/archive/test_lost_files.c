@@ -141,7 +141,7 @@ TEST(test_a_folder_does_not_reach_across_a_gap)
     expect(p->dir, 11, "1");
     expect(p->dir, LAST, "1");
     assert_contains(buf_cstr(&got.notes), next->dir);
-    assert_int_equal(got.later.n_revisions, 1);
+    assert_int_equal(got.later[0].n_revisions, 1);
     refuse(next->dir, 5, 1);
     assert_string_equal(got.choices[0].dir, p->dir);
 }

@@ -55,7 +55,7 @@ TEST(test_restarts_and_quiet_files)
     finish(p, 170);
     expect("ar", 50, "1");
     assert_int_equal(got.until, BEGIN + 110);
-    assert_int_equal(got.later.n_revisions, 1);
+    assert_int_equal(got.later[0].n_revisions, 1);
     expect("ar", 170, "2");
     expect(processes[0].dir, LAST, "2");
     assert_string_equal(got.dir, "ar/" SHOP);
