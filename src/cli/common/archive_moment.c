@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/cli/command_line.h"
 #include "src/cli/common/progress_line.h"
@@ -77,6 +78,19 @@ int archive_moment_check(struct archive_query q, struct archive_moment at,
 
 /* --- reading a state, and suggesting others --- */
 
+/* If RAFTEXAMPLE_URL is set, the name of a folder alone could be a prefix of
+ * keys. A path that the user began with a dot is not ambiguous, so we keep the
+ * dot. */
+static void put_dir(const struct command_line *c, const char *dir,
+                    struct buf *b)
+{
+    bool lacks_dot = c->from == nullptr && c->words[0][0] == '.' &&
+                     dir[0] != '.' && dir[0] != '/';
+    AUTO_FREE char *path = xasprintf("%s%s", lacks_dot ? "./" : "", dir);
+
+    text_put_shell_word(b, path);
+}
+
 void archive_moment_suggest(const struct command_line *c, const char *dir,
                             struct archive_moment at, uint64_t id,
                             struct buf *b)
@@ -104,7 +118,7 @@ void archive_moment_suggest(const struct command_line *c, const char *dir,
                                       : c->argv[i] == c->words[0]) {
             i += is_flag && value == nullptr;
             buf_append_str(b, is_flag ? " --from" : "");
-            text_put_shell_word(b, dir);
+            put_dir(c, dir, b);
             if (at.second != 0) {
                 time_text_print_in(at.second, archive_moment_zone(c), time);
                 buf_printf(b, " --%s %s", flag, time);

@@ -46,6 +46,22 @@ static void expect(struct archive_moment at, uint64_t id, const char *want)
     buf_release(&b);
 }
 
+/* With RAFTEXAMPLE_URL, `export cluster` would have two meanings. */
+TEST(test_a_folder_of_the_working_directory_keeps_the_dot)
+{
+    static char archive[] = ".";
+    char *argv[] = {"raftexample", "export", archive};
+    const struct command_line c = {.command =
+                                       &(struct cli_command){.name = "export"},
+                                   .argv = argv,
+                                   .argc = ARRAY_LEN(argv),
+                                   .words = {archive}};
+    AUTO_BUF b = {};
+
+    archive_moment_suggest(&c, "cluster", (struct archive_moment){}, 0, &b);
+    assert_string_equal(buf_cstr(&b), "  raftexample export ./cluster\n");
+}
+
 TEST(test_a_command_for_another_member)
 {
     expect(
