@@ -272,7 +272,7 @@ static void read_ends(struct catalog *catalog, const struct archive_query *q,
         doubt(out, &em);
         return;
     }
-    if (catalog->rc < 0 || catalog->is_unsure) {
+    if (catalog->is_unsure) {
         (void)catalog_error(catalog, &em);
         doubt(out, &em);
     }
@@ -294,6 +294,10 @@ static bool read_once(const struct archive_query *q, struct last_users *out)
     /* If we may only list the named cluster, we still want its own end. */
     if (catalog_open_all(q->fs, q->s3, q->keys, q->dir, &catalog, &em) < 0) {
         doubt(out, &em);
+        if (catalog.rc < 0) {
+            out->rc = catalog.rc;
+            return true;
+        }
         catalog_release(&catalog);
         if (catalog_open(q->fs, q->s3, q->keys, q->dir, &catalog, &em) < 0) {
             return true;
@@ -301,6 +305,10 @@ static bool read_once(const struct archive_query *q, struct last_users *out)
     }
     catalog.meter = q->meter;
     read_ends(&catalog, q, out);
+    if (catalog.rc < 0) {
+        out->is_unsure = true;
+        out->rc = catalog_error(&catalog, &out->why);
+    }
     return !catalog.has_missed;
 }
 

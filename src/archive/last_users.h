@@ -36,6 +36,7 @@ struct last_users {
      * `why`. */
     bool is_unsure;
     struct errmsg why;
+    int rc; /* not 0 if the reason is that the whole objstore seems down */
 };
 
 /* Find the ends of the cluster that has the moment q->at, in the whole archive.

@@ -204,6 +204,10 @@ static enum archive_search_result read_without_removed(struct archive_search *s)
     AUTO_BUF removed = {};
 
     last_users_read(&q, &last);
+    if (last.rc < 0) {
+        refuse_restore(s, last.rc, last.why.text);
+        return ARCHIVE_SEARCH_UNUSABLE;
+    }
     if (read_state(s) != ARCHIVE_SEARCH_FOUND) {
         return ARCHIVE_SEARCH_UNUSABLE;
     }
