@@ -249,11 +249,18 @@ class OneCluster(Commands):
         volume.fill()
         wait_for(lambda: full.put("/k", bytes(MB // 2)).status == 507, "a refusal")
         urls = client_url(full, *others)
-        revision = others[0].put("/k", "old").headers["etag"].strip('"')
-        raw_command("put", urls, "/k", "new")
         self.write("keys.json", '{"key":"/imported","value":"v"}\n')
         raw_command("import", urls, self.path("keys.json"))
-        raw_command("undo", urls, "/k", "--exact", "--to", revision, "--yes")
+
+        def is_undone():
+            """The full member has no room for a history, so the leader may compact before our undo."""
+            revision = others[0].put("/k", "old").headers["etag"].strip('"')
+            raw_command("put", urls, "/k", "new")
+            undo = run("undo", urls, "/k", "--exact", "--to", revision, "--yes")
+            self.assertTrue(undo.returncode == 0 or "answers 410" in undo.stderr, undo.stderr)
+            return undo.returncode == 0
+
+        wait_for(is_undone, "an undo")
         raw_command("lock", client_url(full), "/l", "--", "true")
         self.assertEqual(stored(others[0]), {b"/k": b"old", b"/imported": b"v"})
         self.assertEqual(full.put("/k", "v").status, 507)

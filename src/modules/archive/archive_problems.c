@@ -53,8 +53,7 @@ bool archive_is_beginning(const struct archive *a)
         return !has_old_level(a);
     }
     return (!a->is_placed || a->lacks_base) &&
-           a->now_ms - a->began_ms <=
-               (a->is_bucket ? BUCKET_DELAY_MS : DELAY_MS);
+           a->now_ms - a->began_ms <= HANGS_MS;
 }
 
 uint64_t archive_delay_ms(const struct archive *a)
