@@ -5,7 +5,7 @@ import socket
 import unittest
 
 from tests.lib.python.cluster import Cluster
-from tests.lib.python.commands import client_url, raw_command
+from tests.lib.python.commands import client_url, raw_command, run
 from tests.lib.python.keys import stored
 from tests.lib.python.ports import free_port
 from tests.lib.python.relay import Relay, tamper
