@@ -21,7 +21,8 @@ TEST(test_the_oldest_events_make_room)
     last_events_put(&all, 4000, 100000, &json);
     assert_null(strstr(buf_cstr(&json), "dropped"));
     assert_contains(buf_cstr(&json),
-                    "[{\"time\":97.500,\"age_seconds\":2.500,\"kind\":\"lost\","
-                    "\"text\":\"\\\"oldest\\\"\"},{\"time\":98.000,");
+                    "[{\"id\":\"5dc.1\",\"time\":97.500,\"age_seconds\":2.500,"
+                    "\"kind\":\"lost\",\"text\":\"\\\"oldest\\\"\"},"
+                    "{\"id\":\"7d0.2\",\"time\":98.000,");
     buf_release(&json);
 }
