@@ -474,7 +474,10 @@ static void silence_followers(struct trial *t)
         t->visitors[i].think_us = 100 * SIM_S;
     }
     pass(t, 2 * ELECTION_US); /* until all clients think for that long */
+    /* The leader also writes entries of its own, and a read may have to wait
+     * until it has synced one. */
     t->usual_us = 4 * (uint64_t)s->swarm.delay_min_us +
+                  3 * (uint64_t)s->swarm.disk_us +
                   (2 * READ_QUORUM_DELAY_MS + 1) * SIM_MS;
     reader->think_us = 5 * SIM_MS;
     reader->next_at = s->now;
