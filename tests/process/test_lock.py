@@ -342,7 +342,7 @@ class Jobs(Locks):
         self.assertTrue(holder.said("left behind"))
 
     def test_job_ends_if_lock_is_killed(self):
-        holder = self.hold(STUBBORN + "trap 'touch gently' TERM; wait")
+        holder = self.hold("trap 'touch gently' TERM;" + STUBBORN + "wait")
         os.killpg(holder.proc.pid, signal.SIGKILL)
         self.wait_file("gently")
         self.pass_time(31)
@@ -356,7 +356,7 @@ class Jobs(Locks):
         self.assertFalse(self.is_job_alive())
 
     def test_job_ends_before_the_lease_if_lock_is_stopped(self):
-        holder = self.hold(STUBBORN + "trap 'touch gently' TERM; wait")
+        holder = self.hold("trap 'touch gently' TERM;" + STUBBORN + "wait")
         holder.pause()
         self.pass_time(100)
         self.wait_file("gently")
