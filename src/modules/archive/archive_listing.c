@@ -800,6 +800,7 @@ void archive_maybe_end_listing(struct archive *a)
     if (a->is_listed && !is_writing) {
         a->is_listed = false;
         end_listing(a);
+        archive_note_problems(a); /* a base may have been found, or missed */
     }
 }
 

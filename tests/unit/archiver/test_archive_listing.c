@@ -424,3 +424,18 @@ TEST(test_a_wrong_clock_deletes_nothing)
     assert_true(vfs_exists(sim_vfs_base(r->disk), first));
     xfree(first);
 }
+
+/* A client can ask for the status between the end of a job and the next tick.
+ * It must hear neither of a problem that is over, nor "ok" without a base. */
+TEST(test_beginning_is_reported_between_ticks)
+{
+    struct archive_rig *r = archive_rig_begin(1, 0);
+
+    r->is_hung = true;
+    do {
+        archive_rig_second(r, 1);
+        archive_rig_finish_jobs(r);
+        assert_int_equal(archive_is_ok(&r->a), !r->a.lacks_base);
+        assert_int_equal(archive_is_beginning(&r->a), r->a.lacks_base);
+    } while (r->a.lacks_base);
+}
