@@ -18,10 +18,11 @@ class Mishaps(Guide):
 
     def test_member_lacks_the_new_key_of_the_archive(self):
         self.set_up_three_with_archive()
-        create, install, setting, *_ = blocks("backup.md", "Turn on encryption")
+        create, install, setting, give_key, _ = blocks("backup.md", "Turn on encryption")
         self.you.type(create)
         self.type_for_each(install)
         self.restart_one_at_a_time(setting)
+        self.you.type(give_key)
         self.write_and_archive("first")
 
         add, install, *_ = blocks("backup.md", "Replace the key")
