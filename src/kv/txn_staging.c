@@ -113,12 +113,17 @@ void staging_copy(struct staging *to, const struct staging *from)
     }
 }
 
+static void unref_part(struct staged_part *part)
+{
+    if (part != nullptr && --part->refs == 0) {
+        xfree(part);
+    }
+}
+
 void staging_release(struct staging *s)
 {
     for (size_t i = 0; i < s->n; i++) {
-        if (--s->parts[i]->refs == 0) {
-            xfree(s->parts[i]);
-        }
+        unref_part(s->parts[i]);
     }
     xfree(s->parts);
     *s = (struct staging){};
@@ -299,11 +304,24 @@ bool joined_txn_go_on(struct joined_txn *j, size_t *n)
     return j->n_decoded == j->staging.n;
 }
 
+void joined_txn_drop_done(struct joined_txn *j, size_t n_done)
+{
+    struct staged_part **parts = j->staging.parts;
+
+    /* A part without operations has conditions, which we need until the first
+     * operation runs. */
+    while (n_done > 0 && j->n_dropped < j->staging.n &&
+           parts[j->n_dropped]->totals.n_ops <= n_done) {
+        unref_part(parts[j->n_dropped]);
+        parts[j->n_dropped++] = nullptr;
+    }
+}
+
 void joined_txn_release(struct joined_txn *j)
 {
     txn_release(&j->txn);
     staging_release(&j->staging);
-    j->n_decoded = 0;
+    j->n_decoded = j->n_dropped = 0;
 }
 
 /* --- staged parts in snapshots --- */

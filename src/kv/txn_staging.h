@@ -68,6 +68,7 @@ struct staging {
 struct joined_txn {
     struct staging staging;
     size_t n_decoded; /* of its parts */
+    size_t n_dropped; /* so many of the first parts are gone, and NULL */
     struct txn txn;   /* points into the parts */
 };
 
@@ -78,6 +79,11 @@ void kvstore_unstage(struct kvstore *s, uint64_t id, struct joined_txn *out);
 /* Decode further parts into j->txn, and subtract their conditions and
  * operations from the budget *n. Returns true once all are decoded. */
 bool joined_txn_go_on(struct joined_txn *j, size_t *n);
+
+/* Let go of the parts that have only the first `n_done` operations. By then the
+ * store has copied their values, so a large transaction is never in memory
+ * twice. */
+void joined_txn_drop_done(struct joined_txn *j, size_t n_done);
 void joined_txn_release(struct joined_txn *j);
 
 /* --- functions for src/kv alone --- */

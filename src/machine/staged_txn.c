@@ -44,6 +44,9 @@ static int run_joined(struct kv_machine *m, size_t *items)
     int rc = r->txn == nullptr ? begin_txn(m) : 0;
 
     rc = rc < 0 ? rc : apply_memory_run_txn(m, items);
+    if (rc == 1) {
+        joined_txn_drop_done(&r->joined, kv_txn_n_done(r->txn));
+    }
     r->result.succeeded = rc == 0 && r->joined.txn.succeeded;
     return rc;
 }

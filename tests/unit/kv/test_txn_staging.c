@@ -65,9 +65,18 @@ static bool run(uint64_t id)
     for (size_t n = 1; !joined_txn_go_on(&j, &n);) {
         n = 1;
     }
-    assert_ok(kvstore_apply_txn(s, &j.txn, nullptr));
+    struct kv_txn *x = kv_txn_begin(s, &j.txn, nullptr);
+    int rc;
+
+    /* In these tests, a part has at most one operation. */
+    for (size_t n = 1; (rc = kv_txn_go_on(x, &n)) == 1; n = 1) {
+        joined_txn_drop_done(&j, kv_txn_n_done(x));
+        assert_true(j.n_dropped >= kv_txn_n_done(x));
+    }
+    assert_ok(rc);
     bool succeeded = j.txn.succeeded;
 
+    kv_txn_free(x);
     joined_txn_release(&j);
     return succeeded;
 }
