@@ -157,7 +157,10 @@ class Stage(contextlib.ExitStack):
         self.leader.stop()
         self.leader.start()
         self.cluster.wait_ready()
-        self.log_in()
+        if self.setting.access == "users":
+            self.log_in()
+        else:
+            self.connect(self.leader)
 
     def elect(self):
         """Let another member lead."""
