@@ -130,7 +130,7 @@ class Guide(unittest.TestCase):
         self.you.type(*blocks("run.md", "Connect"))
 
     def begin_cluster(self):
-        for block in blocks("run.md", "Begin the cluster"):
+        for block in blocks("run.md", "Bootstrap the cluster"):
             self.you.type(block)
 
     def set_up_three(self, *more_settings):
@@ -143,7 +143,7 @@ class Guide(unittest.TestCase):
         self.begin_cluster()
 
     def give_out_logins(self):
-        for block in blocks("run.md", "Give out logins"):
+        for block in blocks("run.md", "Give out login files"):
             self.you.type(block)
 
     def export_variables(self):
@@ -199,10 +199,10 @@ class Guide(unittest.TestCase):
         first.type(*blocks("backup.md", "Daily backups"))
         return first.type("ls -t /var/lib/raftexample-backups/*").splitlines()[0]
 
-    # --- secure.md ---
+    # --- own-ca.md ---
 
     def set_up_three_with_own_ca(self):
-        for_you, for_machine, certificates, variables = blocks("secure.md", "Set up a cluster with certificates")
+        for_you, for_machine, certificates, variables = blocks("own-ca.md", "Set up a cluster with certificates")
         settings_of_node, _ = blocks("run.md", "Start the nodes")
         self.you.type(for_you)
         for computer in self.three:

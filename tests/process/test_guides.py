@@ -107,10 +107,11 @@ class EveryBlock(unittest.TestCase):
 
 
 class Guides(Guide):
-    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
+    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Bootstrap the cluster", "Give out login files")
     @follows("upgrade.md", "Rolling restart")
     @follows("backup.md", "Daily backups")
     @follows("secure.md", "Refusals", "Change rights", "See who has access")
+    @follows("from-consul.md", "Copy the keys")
     def test_three_machines(self):
         self.set_up_three()
         self.give_out_logins()
@@ -127,6 +128,9 @@ class Guides(Guide):
         refusal = self.filled_in(*blocks("secure.md", "Refusals")).strip()
         self.assertIn(refusal, self.you.type(as_shop + "put /billing/vat 0", status=1))
         self.change_rights()
+
+        self.you.write("consul.json", '[{"key": "config/workers", "flags": 0, "value": "OA=="}]')
+        self.you.type(*blocks("from-consul.md", "Copy the keys"))
 
     def change_rights(self):
         grant, revoke = self.filled_in(*blocks("secure.md", "Change rights")).splitlines()

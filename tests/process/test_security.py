@@ -527,7 +527,7 @@ class Users(unittest.TestCase):
     def test_pages_without_a_login(self):
         """SECURITY.md lists each page that needs no login, and no others."""
         with open(os.path.join(ROOT, "SECURITY.md"), encoding="utf-8") as f:
-            listed = set(re.findall(r"`(/[a-z/]*)`", f.read().split("## What is shown without a login")[1]))
+            listed = set(re.findall(r"`(/[a-z/]*)`", f.read().split("## What is shown without credentials")[1]))
         source = ""
         for path in glob.glob(os.path.join(ROOT, "src/modules", "*", "*.c")):
             with open(path, encoding="utf-8") as f:

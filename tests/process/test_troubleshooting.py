@@ -69,12 +69,12 @@ class Troubleshooting(Guide):
         computer.type("$ raftexample get /kept\nhello")
         computer.type("raftexample get /later", status=1)
 
-    @follows("troubleshooting.md", "There are two histories")
+    @follows("troubleshooting.md", "The data has diverged")
     def test_two_histories(self):
         """One machine is restored from a backup and written to, beside a working cluster. First we keep
         the data of the cluster, and then that of this machine."""
         self.set_up_three()
-        example, status, empty, stop, choose, start, wait = blocks(PAGE, "There are two histories")
+        example, status, empty, stop, choose, start, wait = blocks(PAGE, "The data has diverged")
         trial = self.three[2]
         self.you.type(blocks("backup.md", "Back up")[0])
         self.you.type("raftexample put /later 1\nraftexample put /later 2")

@@ -1,10 +1,12 @@
 """Follow the procedures for a cluster that has its own CA in place of a secret (tests/process/guides.py)."""
 
+import re
 import time
 
+from tests.process import printed
 from tests.process.guides import Guide, blocks, follows
 
-PAGE = "secure.md"
+PAGE = "own-ca.md"
 
 
 class Secure(Guide):
@@ -15,7 +17,7 @@ class Secure(Guide):
                 f"openssl s_client -connect {computer.address}:{port} 2>&1 | openssl x509 | cmp - certs/{computer.address}/node.pem"
             )
 
-    @follows("secure.md", "Set up a cluster with certificates", "Renew a certificate", "Revoke a certificate")
+    @follows("own-ca.md", "Set up a cluster with certificates", "Renew a certificate", "Revoke a certificate")
     def test_renew_and_revoke(self):
         self.set_up_three_with_own_ca()
         self.you.type("grep -q hello " + self.make_daily_backup())
@@ -32,7 +34,7 @@ class Secure(Guide):
         self.you.type(as_alice, status=1)
         self.assert_has_greeting()
 
-    @follows("secure.md", "Replacing the CA")
+    @follows("own-ca.md", "Replacing the CA")
     def test_replace_the_ca(self):
         """The nodes also have a list of revoked certificates, which the old CA has signed."""
         self.set_up_three_with_own_ca()
@@ -56,7 +58,8 @@ class Secure(Guide):
         self.restart_one_at_a_time()
         self.assert_has_greeting()
 
-    @follows("secure.md", "Rights for certificates", "Change rights")
+    @follows("own-ca.md", "Rights for certificates")
+    @follows("secure.md", "Change rights")
     def test_rights_for_certificates(self):
         self.set_up_three_with_own_ca()
         for name in ("alice", "bob"):
@@ -75,11 +78,39 @@ class Secure(Guide):
         self.assert_has_greeting()
         self.you.type("grep -q hello " + self.make_daily_backup())
 
-        grant, revoke = self.filled_in(*blocks(PAGE, "Change rights"), {"shop": "alice"}).splitlines()
+        grant, revoke = self.filled_in(*blocks("secure.md", "Change rights"), {"shop": "alice"}).splitlines()
         self.you.type(grant)
         type_as("alice", "get /prices/tea")
         self.you.type(revoke)
         type_as("alice", "get /prices/tea", status=1)
+
+    @follows("own-ca.md", "Move to a secret")
+    def test_move_to_a_secret(self):
+        """A client with its new files reaches every node after each restart."""
+        self.set_up_three_with_own_ca()
+        _, second, third = re.split(r"^\d\. ", printed.parts("docs/" + PAGE)["Move to a secret"], flags=re.M)[1:]
+        create, install = blocks("run.md", "Make a secret")
+        self.you.type(create)
+        self.type_for_each(install)
+        self.restart_one_at_a_time("RAFTEXAMPLE_SECRET=/etc/raftexample/secret\n")
+        self.you.type("unset RAFTEXAMPLE_CLIENT_CERT RAFTEXAMPLE_CLIENT_KEY")
+        self.connect()
+        self.you.type(blocks("secure.md", "Users")[0])
+        self.you.type("cat ca.pem certs/admin/ca.pem >both.pem")
+        write = "curl -f --cacert both.pem -X PUT -d 1 https://10.0.0.1:12380/shop/a "
+        as_admin = write + "--cert certs/admin/client.pem --key certs/admin/client.key"
+
+        for step in (second, third):
+            self.type_for_each(as_admin)
+            for computer in self.three:
+                for name in re.findall(r"RAFTEXAMPLE_\w+", step):
+                    computer.type(f"sed -i /^{name}=/d /etc/default/raftexample")
+                self.restart_one_at_a_time(computers=[computer])
+                self.type_for_each(write + "--cert shop.pem")
+        self.type_for_each("! " + as_admin)
+        self.you.type("unset RAFTEXAMPLE_CACERT")
+        self.assert_has_greeting()
+        self.you.type("grep -q hello " + self.make_daily_backup())
 
     @follows("troubleshooting.md", "The root password is lost")
     def test_lost_root_password(self):

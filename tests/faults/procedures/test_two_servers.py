@@ -19,7 +19,7 @@ class TwoServers(Guide):
         self.copy.add_settings(self.as_copy)
         self.start_nodes([self.voter, self.copy])
         self.connect()
-        self.you.type(blocks("run.md", "Begin the cluster")[0])
+        self.you.type(blocks("run.md", "Bootstrap the cluster")[0])
         self.expect(self.voter, self.copy)
         self.put(self.copy, "/a")
         self.wait_has(self.copy, "/a")
@@ -57,7 +57,7 @@ class TwoServers(Guide):
         self.copy.switch_off()
         self.put(self.voter, "/c")
 
-    @follows("sites.md", "The copy is lost")
+    @follows("sites.md", "The non-voter is lost")
     def test_copy_is_lost(self):
         """The copy returns with an empty disk, first at its old address, and then at another."""
         self.copy.lose_disk()
@@ -67,7 +67,7 @@ class TwoServers(Guide):
         self.expect(self.voter, self.copy)
 
         self.copy.switch_off()
-        members, replace = blocks(PAGE, "The copy is lost")
+        members, replace = blocks(PAGE, "The non-voter is lost")
         self.voter.add_settings(members)
         self.spare.add_settings(members + self.as_copy)
         self.you.type(replace)

@@ -19,6 +19,7 @@ LEFT_OUT = {
         ("import.md",),
         ("monitoring.md", "At a glance", "Health checks", "Leaving out a check"),
     ],
+    "This is one more import, which tests/process/test_guides.py runs on such a cluster.": [("from-consul.md",)],
     "These build the program, which takes minutes. We install one that is already built.": [("install.md",)],
     "The nodes have fixed ids, run in pods, or begin as etcd.": [
         ("fixed-ids.md",),
@@ -26,16 +27,9 @@ LEFT_OUT = {
         ("from-etcd.md",),
         ("kubernetes-store.md", "Static pods"),
     ],
-    "The cluster has no secret, but its own CA, or no logins at all.": [
-        (
-            "secure.md",
-            "Close an open cluster",
-            "Set up a cluster with certificates",
-            "Rights for certificates",
-            "Renew a certificate",
-            "Revoke a certificate",
-            "Replacing the CA",
-        ),
+    "The cluster has no secret, but its own CA, or no authentication at all.": [
+        ("own-ca.md",),
+        ("secure.md", "Close an open cluster"),
         ("troubleshooting.md", "The root password is lost"),
         ("upgrade.md", "From 0.2 to 0.8"),
     ],
@@ -46,7 +40,7 @@ LEFT_OUT = {
             "sites.md",
             "Set up two servers",
             "Shut down the voter for maintenance",
-            "The copy is lost",
+            "The non-voter is lost",
             "The voter is lost",
         ),
     ],
@@ -55,5 +49,5 @@ LEFT_OUT = {
         ("config.md", "In a container"),
         ("services.md", "In a container"),
     ],
-    "The numbers are an order of precedence, and no steps.": [("backup.md", "Credentials")],
+    "The numbers are an order of precedence, and no steps.": [("archive.md", "Credentials for S3")],
 }

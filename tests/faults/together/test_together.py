@@ -109,7 +109,7 @@ class Together(Company):
             getattr(self, name)()
             self.check_everything()
 
-    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Begin the cluster", "Give out logins")
+    @follows("run.md", "Make a secret", "Start the nodes", "Connect", "Bootstrap the cluster", "Give out login files")
     @follows("backup.md", "Daily backups")
     def first_day(self):
         self.set_up_three()
@@ -262,7 +262,7 @@ class Together(Company):
     # --- secure.md ---
 
     @guide()
-    @follows("secure.md", "Users", "Refusals", "Replace a login")
+    @follows("secure.md", "Users", "Refusals", "Replace a login file")
     def replace_login(self):
         add, use = blocks("secure.md", "Users")
         self.you.type(add)
@@ -271,7 +271,7 @@ class Together(Company):
             self.filled_in(*blocks("secure.md", "Refusals")).strip(),
             self.you.type("raftexample put /billing/vat 0 --login shop.pem", status=1),
         )
-        add_again, end_old = blocks("secure.md", "Replace a login")
+        add_again, end_old = blocks("secure.md", "Replace a login file")
         self.remember_as_removed("shop.pem")
         self.you.type(add_again)
         for login in (self.removed_logins[-1], "shop.pem"):
@@ -328,13 +328,13 @@ class Together(Company):
     # --- members.md and sites.md ---
 
     @guide()
-    @follows("members.md", "Prepare a new machine", "Grow", "Copies that are not listed", "Shrink")
+    @follows("members.md", "Prepare a new machine", "Grow", "Non-voters that are not listed", "Shrink")
     def grow_and_shrink(self):
         members, start, wait = blocks("members.md", "Grow")
         self.prepare_new_machines(2, members)
         self.you.type(start)
         self.wait_for_members(self.three, copies=self.new)
-        self.you.type(*blocks("members.md", "Copies that are not listed"))
+        self.you.type(*blocks("members.md", "Non-voters that are not listed"))
         self.wait_for_members(self.three + self.new[:1], copies=self.new[1:])
         self.restart_one_at_a_time(members)
         self.you.type(wait)
@@ -376,7 +376,7 @@ class Together(Company):
         self.wait_for_members(others + self.new, copies=[dead])
         self.wait_until_succeeds("raftexample get 10.0.0.3:12380 /mark")
         self.check_closed(self.three + self.new)
-        self.type_for_each(*blocks("members.md", "Remove a copy"), [dead], "10.0.0.4")
+        self.type_for_each(*blocks("members.md", "Remove a non-voter"), [dead], "10.0.0.4")
         self.keep_members(others + self.new)
 
     @guide()
@@ -408,12 +408,12 @@ class Together(Company):
         self.check_cluster(self.three + self.new)
 
     def remove_copy(self):
-        self.you.type(*blocks("members.md", "Remove a copy"))
+        self.you.type(*blocks("members.md", "Remove a non-voter"))
         self.restart_one_at_a_time(blocks("members.md", "Shrink")[0])
         self.keep_members(self.three)
 
     @guide()
-    @follows("members.md", "Remove a copy")
+    @follows("members.md", "Remove a non-voter")
     @follows("sites.md", "Two sites", "Switch to the second site", "The main site returns")
     def second_site(self):
         self.add_copy()
@@ -660,10 +660,10 @@ class Together(Company):
         self.wait_until_succeeds("raftexample status 2>&1 | grep -e '--choose --force'")
 
     @guide()
-    @follows("troubleshooting.md", "There are two histories")
+    @follows("troubleshooting.md", "The data has diverged")
     def two_histories(self):
         """First we keep the data of the cluster, and then that of the trial."""
-        example, status, empty, stop, choose, start, wait = blocks("troubleshooting.md", "There are two histories")
+        example, status, empty, stop, choose, start, wait = blocks("troubleshooting.md", "The data has diverged")
         *others, trial = self.three
         self.return_from_a_trial(trial)
         self.assertIn(re.search("so the files .*?Keep", self.filled_in(example))[0], self.you.type(status, status=1))

@@ -114,7 +114,7 @@ class FromEtcd(Guide):
         self.prepare_three()
         self.start_nodes()
         self.connect()
-        self.you.type(blocks("run.md", "Begin the cluster")[0])
+        self.you.type(blocks("run.md", "Bootstrap the cluster")[0])
         mirror, switch_over = blocks(PAGE, "Copy the keys while etcd is in use")
         self.you.type(mirror)
         self.wait_until_succeeds("raftexample get /greeting")

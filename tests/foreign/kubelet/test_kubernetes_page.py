@@ -95,7 +95,7 @@ class KubernetesPage(unittest.TestCase):
             )
 
     def give_out_logins(self):
-        self.manual.type("Give out logins")
+        self.manual.type("Give out login files")
         context = strict_context(self.box.home / "ca.pem")
         stranger = Endpoint(self.store.service.address, self.store.service.name, context)
         self.assertEqual(stranger.call("PUT", "/shop/title", "Welcome")[0], 401)

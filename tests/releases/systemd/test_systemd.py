@@ -125,7 +125,7 @@ class Systemd(Guide):
         self.type_for_each(blocks("run.md", "Make a secret")[1])
         self.restart_one_at_a_time("RAFTEXAMPLE_SECRET=/etc/raftexample/secret\n")
         self.connect()
-        self.you.type(blocks("run.md", "Give out logins")[0])
+        self.you.type(blocks("run.md", "Give out login files")[0])
         self.set_client("https --cacert ca.pem --cert shop.pem")
         self.wait_for_writes()
         self.restart_one_at_a_time("RAFTEXAMPLE_INSECURE=false\n")
@@ -204,10 +204,10 @@ class Systemd(Guide):
             computer.add_settings(settings)
         self.type_on_all(start)
         self.you.type(variables)
-        for block in old_blocks("Begin the cluster"):
+        for block in old_blocks("Bootstrap the cluster"):
             self.you.type(block)
         if has_secret:
-            self.you.type(old_blocks("Give out logins")[0])
+            self.you.type(old_blocks("Give out login files")[0])
 
     def upgrade(self):
         may_restart, _, wait = blocks("upgrade.md", "Rolling restart")
