@@ -1,5 +1,5 @@
 /* Finds the endpoint and the credentials for a bucket. We use the same
- * variables and files as the AWS CLI (docs/backup.md).
+ * variables and files as the AWS CLI (docs/archive.md).
  *
  * We only ask a credential service if a setting names it. Unlike the CLI, we
  * therefore never fall back to the instance metadata service. */

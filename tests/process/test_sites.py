@@ -337,7 +337,7 @@ class InABrowser(unittest.TestCase):
 
     @pytest.mark.needs("nginx")
     def test_nginx(self):
-        """Run nginx with an upstream and a name of its own, as docs/secure.md
+        """Run nginx with an upstream and a name of its own, as docs/access.md
         describes."""
         port = free_port()
         config = os.path.join(self.cluster.dir, "nginx.conf")

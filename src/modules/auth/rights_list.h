@@ -3,7 +3,7 @@
  * and its password. The list has nothing with which somebody could log in.
  *
  * An administrator gets it by sending GET / with ACCESS_LIST_TYPE or
- * ACCESS_LIST_JSON_TYPE in the Accept header. docs/secure.md describes the
+ * ACCESS_LIST_JSON_TYPE in the Accept header. docs/access.md describes the
  * JSON. */
 
 #ifndef SRC_MODULES_AUTH_RIGHTS_LIST_H

@@ -96,7 +96,7 @@ class Secure(Guide):
         self.you.type("unset RAFTEXAMPLE_CLIENT_CERT RAFTEXAMPLE_CLIENT_KEY")
         self.connect()
         self.you.type(blocks("secure.md", "Users")[0])
-        self.you.type("cat ca.pem certs/admin/ca.pem >both.pem")
+        self.you.type("raftexample put /shop/a 1 --login shop.pem\ncat ca.pem certs/admin/ca.pem >both.pem")
         write = "curl -f --cacert both.pem -X PUT -d 1 https://10.0.0.1:12380/shop/a "
         as_admin = write + "--cert certs/admin/client.pem --key certs/admin/client.key"
 

@@ -1,4 +1,4 @@
-"""A cluster whose certificates are renewed as docs/secure.md describes."""
+"""A cluster whose certificates are renewed as docs/own-ca.md describes."""
 
 import contextlib
 import os

@@ -1,4 +1,4 @@
-"""A model of what each client may do, according to docs/secure.md, docs/http-api.md and
+"""A model of what each client may do, according to docs/access.md, docs/http-api.md and
 docs/etcd-api.md. It shares no code with the program. The class Random sends random requests,
 and compares each response with the model.
 
