@@ -233,7 +233,7 @@ struct route_answer route_outcome(const struct route *r, int outcome)
         return (struct route_answer){
             503, RETRY,
             "no majority confirmed the read in time: try again, or read this "
-            "node's copy, which may be outdated, with X-Consistency: local",
+            "node's own data, which may be outdated, with X-Consistency: local",
             false};
     }
     if (outcome == ERR_NO_LEADER &&

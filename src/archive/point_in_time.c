@@ -343,9 +343,8 @@ static int check_selection(const struct reading *r, struct errmsg *em)
                                               q->is_member != nullptr);
 
         (void)errmsg_text(em, 0, "%s %s", q->dir,
-                          is_of_others
-                              ? "does not have the history of this cluster"
-                              : "has no archive");
+                          is_of_others ? "has no timeline of this cluster"
+                                       : "has no archive");
         return reading_blame_hidden(r, em);
     }
     if (c->has_strangers) {

@@ -153,8 +153,7 @@ static void offer_timeline(const struct reading *r, const struct run *end,
         AUTO_FREE char *path = run_history_path(r->all, end);
 
         buf_printf(&r->out->notes,
-                   "%s cannot be restored without a backup of all keys\n",
-                   path);
+                   "%s cannot be restored without a full backup\n", path);
     }
 }
 
@@ -256,7 +255,7 @@ static int refuse_moment(const struct reading *r, struct errmsg *em)
 {
     const struct run_set *selected = &r->choice.selected;
     const char *has = have_states(r->all, selected) ? "only some revisions"
-                                                    : "no backup of all keys";
+                                                    : "no full backup";
     struct buf times = {};
 
     for (size_t i = 0; selected->n > 0 && i < r->all->n; i++) {

@@ -69,7 +69,7 @@ static void compare_with_past(const struct runs *all, const struct run *run,
         AUTO_FREE char *text =
             xasprintf("%s and %s disagree about the key %s, which suggests "
                       "damaged memory. Check it with export --at %" PRIu64
-                      ", and move the wrong base out of the archive",
+                      ", and move the wrong full backup out of the archive",
                       path, earlier, buf_cstr(&key), point.revision);
 
         catalog_note_problem(base, text);

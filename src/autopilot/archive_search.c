@@ -215,8 +215,9 @@ static enum archive_search_result read_without_removed(struct archive_search *s)
     bool has_secret = users != nullptr && users->secrets.trusted.n > 0;
 
     if (!last_users_apply(&last, &s->state, !has_secret, &removed)) {
-        AUTO_FREE char *why = xasprintf(
-            "cannot tell which logins were removed later: %s", last.why.text);
+        AUTO_FREE char *why =
+            xasprintf("cannot tell which credentials were removed later: %s",
+                      last.why.text);
 
         refuse_restore(s, ERR_REFUSED, why);
         archive_state_release(&s->state);
@@ -224,8 +225,8 @@ static enum archive_search_result read_without_removed(struct archive_search *s)
     }
     if (removed.len > 0) {
         buf_printf(&s->state.notes,
-                   "these logins and rights were removed later, and are left "
-                   "out:%s\n",
+                   "these credentials and rights were removed later, and are "
+                   "left out:%s\n",
                    buf_cstr(&removed));
     }
     return ARCHIVE_SEARCH_FOUND;

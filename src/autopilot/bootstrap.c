@@ -417,12 +417,11 @@ static void explain_rival(struct supervisor *w, const struct restorer *r)
     archive_search_put_command(&commands, r->newest->url, w->cfg.archive_keys);
     buf_append_str(&commands, ", or ");
     archive_search_put_command(&commands, r->rival->url, w->cfg.archive_keys);
-    supervisor_say(
-        w, CAUSE_ARCHIVE,
-        "all members are empty, and the archives of %s and %s have "
-        "different histories. Compare them with raftexample archive, "
-        "stop one of these nodes, and run there %s",
-        r->newest->name, r->rival->name, buf_cstr(&commands));
+    supervisor_say(w, CAUSE_ARCHIVE,
+                   "all members are empty, and the archives of %s and %s have "
+                   "different timelines. Compare them with raftexample "
+                   "archive, stop one of these nodes, and run there %s",
+                   r->newest->name, r->rival->name, buf_cstr(&commands));
 }
 
 static void explain_unable(struct supervisor *w, const struct contact *newest,

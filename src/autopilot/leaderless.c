@@ -84,9 +84,10 @@ static void decide_with_leader(struct supervisor *w,
                       seat_list_find_id(&r->members, w->self->id) == nullptr;
 
     if (is_unknown && !has_nothing_to_lose(w->self, r)) {
-        supervisor_say(w, CAUSE_CONFLICT,
-                       "the others do not know member %s: were they set back?",
-                       w->all.self->name);
+        supervisor_say(
+            w, CAUSE_CONFLICT,
+            "the others do not know member %s: were they rolled back?",
+            w->all.self->name);
     } else if (w->rn == nullptr && !report_may_yield(w->self, r)) {
         conflict_say(w, w->all.self, leader);
     } else if (w->rn == nullptr) {
@@ -134,8 +135,8 @@ static void put_cause_of_recovery(const struct supervisor *w,
 
     if (2 * s->n_with_data > s->n_voters) {
         buf_printf(out,
-                   "all voters lack writes that %s has. Check their "
-                   "volumes. If they were set back",
+                   "all voters lack writes that %s has. Check their volumes. "
+                   "If they were rolled back",
                    survivor->name);
     } else if (s->misplaced != nullptr) {
         const struct seat *owner =

@@ -330,11 +330,10 @@ static void describe_outcome(struct supervisor *w)
     buf_append_str(text,
                    "this member is a new cluster, and the others join it");
     if (w->cfg.is_copy) {
-        buf_printf(
-            text,
-            ". It votes now. To make it a copy again, wait until they vote, "
-            "and run: raftexample member demote %" PRI_MEMBER,
-            d->id);
+        buf_printf(text,
+                   ". It votes now. To make it a non-voter again, wait until "
+                   "they vote, and run: raftexample member demote %" PRI_MEMBER,
+                   d->id);
     }
     buf_append_str(text, "\n");
     survivor_describe(d->recovered, now, w->cfg.archive, w->cfg.archive_keys,

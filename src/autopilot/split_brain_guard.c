@@ -367,7 +367,7 @@ static bool may_serve(const struct supervisor *w)
 static void stop_node(struct supervisor *w, const struct contact *obstacle)
 {
     const struct seat_report *r = &obstacle->kept;
-    const char *event = "has another history";
+    const char *event = "has diverged from this node (split brain)";
 
     ASSERT(w->rn != nullptr);
     ASSERT(r->state != 0);

@@ -202,7 +202,8 @@ static void put_step(const struct contacts *all, struct way way,
         buf_append_str(out, " with an empty directory");
         return;
     case STEP_DELETE_COPY:
-        buf_printf(out, "stop %s, and delete its copy", way.lost->name);
+        buf_printf(out, "stop %s, and delete its copy of the data",
+                   way.lost->name);
         return;
     case STEP_REPAIR:
         buf_append_str(out, "restore or repair its files");
@@ -381,10 +382,14 @@ void conflict_explain(const struct contacts *all, const struct contact *own,
         reports_same_cluster(contact_shown(own), contact_shown(other));
     size_t first = comes_first(all, ways[1]);
 
-    buf_printf(out, "%s has %s", other->name,
-               is_fork ? "another history" : "data of another cluster");
-    if (own != all->self) {
-        buf_printf(out, " than %s", own->name);
+    if (is_fork) {
+        buf_printf(out, "%s has diverged from %s (split brain)", other->name,
+                   own == all->self ? "this node" : own->name);
+    } else {
+        buf_printf(out, "%s has data of another cluster", other->name);
+        if (own != all->self) {
+            buf_printf(out, " than %s", own->name);
+        }
     }
     buf_append_str(out, ", so the files stay in place. Keep ");
     put_way(all, ways[first], out);

@@ -200,8 +200,7 @@ void supervisor_report_progress(struct supervisor *w)
 
     if (is_guest && !w->is_guest_logged) {
         log_info(w->cfg.lg,
-                 "%s is a copy: it has no vote until it is in the leader's "
-                 "--members",
+                 "%s is a non-voter until it is in the leader's --members",
                  w->all.self->name);
     }
     w->is_guest_logged = is_guest;

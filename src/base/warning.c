@@ -90,8 +90,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_INSECURE] = {
         .code = "insecure",
-        .remedy = "when all clients have their logins, restart each node "
-                  "without --insecure",
+        .remedy = "when all clients have their credentials, restart each node without --insecure",
     },
     [WARNING_LARGE_WRITE_REFUSED] = {
         .code = "large_write_refused",

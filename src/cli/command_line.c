@@ -17,7 +17,7 @@
 
 const struct flag connection_flags[] = {
     WORD("login", "FILE", credentials.login_path,
-         "log in with a file of user add (RAFTEXAMPLE_LOGIN)"),
+         "login file from user add (RAFTEXAMPLE_LOGIN)"),
     WORD("secret", "FILE", to.tls.secret,
          "log in as root with this secret (RAFTEXAMPLE_SECRET)"),
     WORD("cacert", "FILE", to.tls.ca,

@@ -142,7 +142,7 @@ const struct cli_command cli_commands[] = {
         .example = "localhost:12380 /locks/report -- date",
         .details = "The lock is renewed while COMMAND runs. If that fails, COMMAND and all that it\n"
                    "has started are ended before anybody else can get the lock.\n"
-                   "COMMAND gets RAFTEXAMPLE_FENCE, a number that is higher for each new holder.\n"
+                   "COMMAND gets a fencing token in RAFTEXAMPLE_FENCE. It rises with each holder.\n"
                    "The exit status is that of COMMAND. It is 124 if --timeout has ended the wait,\n"
                    "and 125 if the lock was lost. With --timeout 0, a skipped run prints nothing.\n"
                    "For a cron job on several machines, use --timeout 0 --at-least 30s.",
@@ -234,7 +234,7 @@ const struct cli_command cli_commands[] = {
     },
 
     {
-        .heading = "Commands for copies of the data",
+        .heading = "Commands for exports and backups",
         .name = "export",
         .arguments = "URL|ARCHIVE|BACKUP [/PREFIX]",
         .summary = "write keys to stdout as JSON lines, or to a folder as files",
@@ -305,7 +305,7 @@ const struct cli_command cli_commands[] = {
             ARCHIVE_KEY,
             SETTINGS_FILE,
             WORD("etcd-snapshot", "FILE", etcd_snapshot, "create no member, but a snapshot file for etcd"),
-            SWITCH("old-logins", old_logins, "bring back all logins, even if they were removed later"),
+            SWITCH("old-logins", old_logins, "bring back all credentials, even those removed later"),
             SWITCH("without-users", without_users, "leave out etcd's users: all clients can then use all keys")),
         .without_url = restore_run,
         .takes_member_flags = true,
@@ -316,15 +316,16 @@ const struct cli_command cli_commands[] = {
         .summary = "create a member of a new cluster after a majority is lost",
         .example = "old-data --id 1 --cluster 1=http://127.0.0.1:9021",
         .details = "With --members, raftexample recover DIR --in-place is all that you need.\n"
-                   "--choose prints how many writes it gives up, and on which machines. If those\n"
-                   "machines serve clients, it refuses: stop them first, and add --force.\n"
+                   "After a split brain, --choose keeps the data of this node. It prints how many\n"
+                   "writes it gives up, and on which machines. If those machines serve clients, it\n"
+                   "refuses: stop them first, and add --force.\n"
                    "Without --members, DIR is the data directory of a stopped member.\n" ABOUT_NEW_MEMBER,
         .flags = FLAGS(
             SWITCH("salvage", salvage, "keep the intact part of damaged files, and lose the rest"),
             ARCHIVE_KEY,
             SETTINGS_FILE,
             SWITCH("in-place", in_place, "let the node that runs in DIR with --members continue alone"),
-            SWITCH("choose", choose, "with --in-place: keep this history, and give up other writes"),
+            SWITCH("choose", choose, "with --in-place: keep this data, and give up diverged writes"),
             SWITCH("force", to.forces_changes, "with --in-place: even if other nodes do not answer")),
         .without_url = recover_run,
         .takes_member_flags = true,
@@ -366,7 +367,7 @@ const struct cli_command cli_commands[] = {
         .heading = "Commands for the cluster",
         .name = "init",
         .arguments = "URL",
-        .summary = "let empty nodes create a new cluster",
+        .summary = "bootstrap a new cluster from empty nodes",
         .example = "localhost:12380",
         .details = "Start all nodes, and run this at one of them. It returns when the cluster\n"
                    "serves. If the cluster already exists, nothing is changed, and the exit status\n"
@@ -426,7 +427,7 @@ const struct cli_command cli_commands[] = {
         .example = "localhost:12380 4 http://127.0.0.1:42379",
         .other_names = "join",
         .flags = FLAGS(
-            SWITCH("copy", copy, "add a copy, which gets no vote until it is promoted"),
+            SWITCH("copy", copy, "add a non-voter (learner), until you promote it"),
             FORCE),
         .on_etcd = "use etcdctl member add",
         .with_url = member_add,
@@ -434,7 +435,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "member remove",
         .arguments = "URL ID",
-        .summary = "remove a member, whose process then exits",
+        .summary = "remove a member from the cluster",
         .example = "localhost:12380 4",
         .other_names = "member rm, member del, member delete, leave",
         .flags = FLAGS(FORCE),
@@ -445,7 +446,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "member demote",
         .arguments = "URL ID",
-        .summary = "take the vote from a member, which remains as a copy",
+        .summary = "turn a voter into a non-voter (learner)",
         .example = "localhost:12380 3",
         .flags = FLAGS(FORCE),
         .on_etcd = "use etcdctl member remove, and then etcdctl member add --learner",
@@ -454,7 +455,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "member promote",
         .arguments = "URL ID",
-        .summary = "give a copy a vote, and wait until it votes",
+        .summary = "turn a non-voter into a voter, and wait until it votes",
         .example = "localhost:12380 3",
         .flags = FLAGS(FORCE),
         .on_etcd = "use etcdctl member promote",
@@ -484,20 +485,20 @@ const struct cli_command cli_commands[] = {
     {
         .name = "user add",
         .arguments = "URL NAME",
-        .summary = "give a user a login, and write it to NAME.pem",
+        .summary = "give a user a client certificate, in the login file NAME.pem",
         .example = "localhost:12380 shop --write /shop/ --read /config/",
         .details = "This needs the cluster's secret. It also writes ca.pem, for curl and etcdctl.\n"
                    "--read and --write can be repeated. /web means the key /web and the folder\n"
                    "/web/, and /web* means all keys that begin with /web.\n"
-                   "Repeat the command for another login. The older ones keep working until you\n"
-                   "run user remove --old. To change the rights of a user, run user grant or\n"
+                   "Repeat the command for another login file. The older ones keep working until\n"
+                   "you run user remove --old. To change the rights of a user, run user grant or\n"
                    "user revoke.",
         .other_names = "useradd, adduser, user create, user renew, login",
         .flags = FLAGS(
             PREFIXES("read", reads, "let the user read these keys"),
             PREFIXES("write", writes, "let the user read and write these keys"),
             SWITCH("admin", admin, "let the user do everything"),
-            COMMAND_FLAG("for", "T", lifetime_s, "the login expires after this time (never)",
+            COMMAND_FLAG("for", "T", lifetime_s, "the login file expires after this time (never)",
                          "a duration such as 90d or 12h", command_line_set_lifetime),
             SWITCH("password", password, "print a password for the web page instead of a file")),
         .on_etcd = "use etcdctl user add",
@@ -507,7 +508,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "user grant",
         .arguments = "URL NAME",
-        .summary = "give further rights to all logins of a user",
+        .summary = "give further rights to all credentials of a user",
         .example = "localhost:12380 shop --read /prices/",
         .details = "--read and --write can be repeated, and take prefixes as user add does.",
         .other_names = "grant, user allow",
@@ -521,10 +522,10 @@ const struct cli_command cli_commands[] = {
     {
         .name = "user revoke",
         .arguments = "URL NAME",
-        .summary = "take rights away from all logins of a user",
+        .summary = "take rights away from all credentials of a user",
         .example = "localhost:12380 shop --read /prices/",
         .details = "Write each right as raftexample rights shows it.\n"
-                   "To end a login, run user remove.",
+                   "To end a login file or a password, run user remove.",
         .other_names = "revoke, user deny",
         .flags = FLAGS(
             PREFIXES("read", reads, "take away the right to read these keys"),
@@ -536,7 +537,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "user remove",
         .arguments = "URL NAME",
-        .summary = "remove a user, whose logins end at once",
+        .summary = "remove a user, whose credentials stop working at once",
         .example = "localhost:12380 shop",
         .other_names = "user rm, user del, user delete, userdel",
         .flags = FLAGS(
@@ -558,7 +559,7 @@ const struct cli_command cli_commands[] = {
     {
         .name = "secret",
         .arguments = "FILE",
-        .summary = "create the secret that gives a cluster TLS and logins",
+        .summary = "create the secret that gives a cluster mutual TLS (mTLS)",
         .example = "cluster.secret",
         .details = "Only you can read the new file. An existing file is never overwritten.",
         .without_url = secret_run,

@@ -148,8 +148,8 @@ static int use_login_file(struct credentials *c, struct endpoint *to,
     }
     if (to->tls.secret != nullptr || to->tls.cert != nullptr) {
         return errmsg_text(em, ERR_INVALID,
-                           "--login and %s are two different logins: leave out "
-                           "one of them",
+                           "--login and %s both provide a client certificate: "
+                           "leave out one of them",
                            to->tls.secret != nullptr ? "--secret" : "--cert");
     }
     c->warn_at_s = login_file_last_third_s(&c->login_file);

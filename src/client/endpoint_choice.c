@@ -125,7 +125,7 @@ int endpoint_choice_check(const struct endpoint *to,
     if (out->owner == nullptr && refusing != nullptr && !out->has_majority) {
         return refuse_two_clusters(to->url, refusing,
                                    "may belong to different clusters, because "
-                                   "only the first accepts your login",
+                                   "only the first accepts your credentials",
                                    em);
     }
     return 0;

@@ -399,8 +399,8 @@ int http_exchange(const struct endpoint *to, const struct http_call *c,
     }
     if (would_reveal_login(to, &addr)) {
         return errmsg_text(em, ERR_REFUSED,
-                           "%s would get your login without encryption: to "
-                           "allow that, give the command a URL with http://",
+                           "%s would get your credentials without encryption: "
+                           "to allow that, give the command a URL with http://",
                            to->url);
     }
     /* A watch can run for longer than a certificate is valid, so pick up

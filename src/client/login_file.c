@@ -98,8 +98,8 @@ int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
     }
     if (!S_ISREG(st.st_mode)) {
         return errmsg_text(em, ERR_INVALID,
-                           "the login %s must be a regular file, because it is "
-                           "read more than once",
+                           "the login file %s must be a regular file, because "
+                           "it is read more than once",
                            path);
     }
     rc = text_file_read(path, FILE_MAX, &text, em);
@@ -141,7 +141,7 @@ void login_file_explain_end(const struct login_file *f, struct errmsg *em)
     char end[TIME_TEXT_SIZE];
 
     time_text_print((int64_t)f->pem.end_s, end);
-    (void)errmsg_text(em, 0, "the login %s expires at %s", f->path, end);
+    (void)errmsg_text(em, 0, "the login file %s expires at %s", f->path, end);
     (void)advise(f, em);
 }
 
@@ -150,7 +150,7 @@ static int report_expiry(const struct login_file *f, struct errmsg *em)
     char end[TIME_TEXT_SIZE];
 
     time_text_print((int64_t)f->pem.end_s, end);
-    (void)errmsg_text(em, 0, "the login %s expired at %s", f->path, end);
+    (void)errmsg_text(em, 0, "the login file %s expired at %s", f->path, end);
     return advise(f, em);
 }
 
@@ -164,8 +164,8 @@ void login_file_explain_failure(const struct login_file *f, const char *url,
 
     if (rc == ERR_TLS_UNKNOWN_CA || rc == ERR_TLS_ALERT_UNKNOWN_CA) {
         (void)errmsg_text(em, 0,
-                          "%s: the login %s is for another cluster, or the "
-                          "secret of this one has been replaced",
+                          "%s: the login file %s is for another cluster, or "
+                          "the secret of this one has been replaced",
                           url, f->path);
         (void)advise(f, em);
     } else if (is_cut && has_expired(f)) {
@@ -180,8 +180,8 @@ int login_file_explain_refusal(const struct login_file *f, const char *url,
         return report_expiry(f, em);
     }
     (void)errmsg_text(em, 0,
-                      "%s: the login %s has been removed or replaced, or the "
-                      "cluster was restored from an older backup",
+                      "%s: the login file %s has been removed or replaced, or "
+                      "the cluster was restored from an older backup",
                       url, f->path);
     return advise(f, em);
 }

@@ -531,7 +531,7 @@ static void maybe_say_that_we_wait(struct retrier *r, uint64_t until_ms)
         return;
     }
     const char *awaited =
-        t->weight == WEIGHT_REFUSAL ? "a new login" : "the cluster";
+        t->weight == WEIGHT_REFUSAL ? "new credentials" : "the cluster";
     char *text = xasprintf("waiting for %s: %s", awaited, t->why.text);
 
     say(r, text);

@@ -116,11 +116,11 @@ static void advise_first_start(const struct survey *s,
             buf_printf(&cluster, ",%" PRI_MEMBER "=%s", other->id, other->url);
         }
     }
-    buf_printf(&a->text, "If member %s has never run, let it join%s.",
-               m->listed.label,
-               s->port_flags == nullptr
-                   ? ", with the same flags for TLS and logins as the others"
-                   : "");
+    buf_printf(
+        &a->text, "If member %s has never run, let it join%s.", m->listed.label,
+        s->port_flags == nullptr
+            ? ", with the same flags for TLS and authentication as the others"
+            : "");
     buf_printf(&a->command, "raftexample --id %" PRI_MEMBER " --cluster",
                m->listed.id);
     text_put_shell_word(&a->command, buf_cstr(&cluster));

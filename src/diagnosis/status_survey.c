@@ -12,7 +12,10 @@
 
 const char *survey_role_word(const char *role)
 {
-    return strcmp(role, "learner") == 0 ? "copy" : role;
+    bool is_non_voter =
+        strcmp(role, "learner") == 0 || strcmp(role, "copy") == 0;
+
+    return is_non_voter ? "non-voter" : role;
 }
 
 const char *survey_state_name(enum survey_state state)

@@ -30,7 +30,7 @@ enum survey_state {
 const char *survey_state_name(enum survey_state state);
 
 /* Translate a role into the word that we show to users. The JSON says "learner"
- * where we say "copy". */
+ * or "copy" where we say "non-voter". */
 const char *survey_role_word(const char *role);
 
 /* How much of a snapshot has arrived. `total` is 0 if none is in transit. */

@@ -62,8 +62,8 @@ static void warn_of_unlisted(const struct raftnode *rn,
     if (absent == 0 || copy.url == nullptr ||
         !raftnode_is_connected(rn, copy.id)) {
         warning_add(list, WARNING_COPY_NOT_LISTED,
-                    "%s is a copy without a vote, because the leader's "
-                    "--members does not give it one",
+                    "%s is a non-voter, because the leader's --members does "
+                    "not give it a vote",
                     raftnode_name(rn, copy.id).text);
         return;
     }
@@ -74,8 +74,8 @@ static void warn_of_unlisted(const struct raftnode *rn,
     text_put_shell_word(&remedy, raftnode_name(rn, absent).text);
     text_put_shell_word(&remedy, copy.url);
     warning_add_with_remedy(list, WARNING_REPLACEMENT_WAITS, buf_cstr(&remedy),
-                            "the voter %s is not connected, and %s is a copy "
-                            "that waits for a vote",
+                            "the voter %s is not connected, and %s is a "
+                            "non-voter that waits for a vote",
                             raftnode_name(rn, absent).text,
                             raftnode_name(rn, copy.id).text);
 }

@@ -46,10 +46,12 @@ static void on_password_checked(struct access_login *l)
 
     q->client.user = l->user;
     if (l->rc < 0) {
-        http_respond(q->x, &(struct http_response){
-                               .status = 503,
-                               .content_type = "text/plain; charset=utf-8",
-                               .body = text_bytes("too many logins\n")});
+        http_respond(q->x,
+                     &(struct http_response){
+                         .status = 503,
+                         .content_type = "text/plain; charset=utf-8",
+                         .body = text_bytes(
+                             "too many clients are logging in: try again\n")});
     } else {
         g->answer(g->ctx, q->x, &q->client, g->check(g->gate, &q->client));
     }

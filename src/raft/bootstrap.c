@@ -104,8 +104,9 @@ void raft_report_missing_founder(struct raft *r)
         if (!has_responded(r, founders->ids[i])) {
             if (may_log_line(r)) {
                 log_warn(r->lg,
-                         "%" PRI_MEMBER " waits for founder %" PRI_MEMBER
-                         ": a new group begins when all founders have started",
+                         "%" PRI_MEMBER " waits for initial member %" PRI_MEMBER
+                         ": a new group begins when all initial members have "
+                         "started",
                          r->id, founders->ids[i]);
             }
             return;

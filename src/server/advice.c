@@ -128,7 +128,7 @@ static const char *const endings[] = {
         "raftexample member replace or, if a majority has lost data, "
         "raftexample recover with the newest data of any member",
     [SITUATION_ENTRIES_DIFFER] =
-        ": keep this directory if another member was set back or emptied, "
+        ": keep this directory if another member was rolled back or emptied, "
         "because it may have the only copy. Otherwise run raftexample member "
         "replace",
     [SITUATION_COPY_ALONE] =
@@ -150,8 +150,8 @@ static const char *const endings[] = {
         "for good, run raftexample recover",
     [SITUATION_CHANGE_NEEDS_FORCE] =
         ", or force the change: --force, or X-Force: true with curl",
-    [SITUATION_TWO_VOTERS] = ", or keep one as a copy without a vote: "
-                             "raftexample member demote URL ID",
+    [SITUATION_TWO_VOTERS] =
+        ", or keep one as a non-voter: raftexample member demote URL ID",
     [SITUATION_LEVEL_3_REFUSED] = ": start it with --level 3",
     [SITUATION_NODE_OF_OTHER_CLUSTER] =
         ": remove the URL of this node from its --cluster",
@@ -233,7 +233,7 @@ static const char *const etcd_endings[ARRAY_LEN(endings)] = {
         "member remove and member add or, if a majority has lost data, start "
         "the member with the newest data with --force-new-cluster",
     [SITUATION_ENTRIES_DIFFER] =
-        ": keep this directory if another member was set back or emptied, "
+        ": keep this directory if another member was rolled back or emptied, "
         "because it may have the only copy. Otherwise run etcdctl member "
         "remove and member add",
     [SITUATION_MEMBERS_NOT_ADDED] =

@@ -225,7 +225,7 @@ class Guide(unittest.TestCase):
         standby.systemctl("start", "raftexample")
         standby.node.wait_said("ready to serve")
         self.restart_one_at_a_time()
-        self.assertRegex(self.you.type("raftexample member list"), r"10.77.0.4 +copy ")
+        self.assertRegex(self.you.type("raftexample member list"), r"10.77.0.4 +non-voter ")
         return standby
 
     def switch_to(self, standby):

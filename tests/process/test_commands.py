@@ -302,7 +302,7 @@ class Members(unittest.TestCase):
             self.assertIn("--id 4 --cluster 4=%s" % peer, said)
             self.assertEqual(list(members(c[1])), [1, 2, 3, 4])
             self.assertEqual([line.split()[1] for line in members(c[2]).values()].count("voter"), 2)
-            self.assertEqual((members(c[2])[4].split()[1], roles(c[2])[4]), ("copy", "learner"))
+            self.assertEqual((members(c[2])[4].split()[1], roles(c[2])[4]), ("non-voter", "learner"))
             command("member", "remove", url, 4)
             self.assertEqual(list(members(c[1])), [1, 2, 3])
             said = command("member", "add", url, 4, peer, status=1)

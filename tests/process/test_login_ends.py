@@ -96,13 +96,13 @@ class Expiry(Case):
         self.set_day(59)
         self.assertEqual((put(), service.said("expires"), "login" in self.warnings()), ("", [], False))
         self.set_day(61)
-        self.assertRegex(put(), r"the login \S+ expires at .* raftexample user add web\n$")
+        self.assertRegex(put(), r"the login file \S+ expires at .* raftexample user add web\n$")
         self.c.hurry_until(lambda: service.said("expires at"), "the running command to warn")
         with open(login) as f:
             file_id = re.search(r"the id (\w+)", f.readline())[1]
         self.assertIn(f"(file {file_id} of web)", self.warnings())
         # Only an administrator learns the name.
-        self.assertIn("a login expires at", self.warnings(login=login))
+        self.assertIn("a login file expires at", self.warnings(login=login))
         self.assertNotIn("of web", self.warnings(login=login))
         self.command("user", "remove", "web", "--file", file_id)
         self.assertNotIn("login", self.warnings())
@@ -242,7 +242,7 @@ class OldCredentials(Case):
         self.add("second", "--admin")
         done = self.command("user", "remove", "second", login="second.pem")
         self.assertNotIn("confirmed", done.stderr)
-        self.assertEqual(done.stdout, "user second is removed, and its logins have ended\n")
+        self.assertEqual(done.stdout, "user second is removed, and its credentials no longer work\n")
         absent = self.c.listed[2]
         absent.stop()
         self.c.wait_leader()

@@ -173,7 +173,7 @@ class Mistakes(unittest.TestCase):
                 for words in ("this disk", "raftexample member replace"):
                     self.assertIn(words, error)
                 c[2].kill()
-            self.assertIn("was set back", error)
+            self.assertIn("was rolled back", error)
 
     def test_mistyped_url_of_the_second_member(self):
         """Writes continue, because a new member has no vote before it has started."""

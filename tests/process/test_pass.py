@@ -147,6 +147,6 @@ class Passes(unittest.TestCase):
                 stack.enter_context(Conn(node.port)).send(guess)
             node.get("/livez")  # the node has read all guesses before it responds to this
             refused = node.get("/", headers=PASS | basic("nobody", "one more"))
-            self.assertEqual((refused.status, refused.body), (503, b"too many logins\n"))
+            self.assertEqual((refused.status, refused.body), (503, b"too many clients are logging in: try again\n"))
             login = json.dumps({"name": "nobody", "password": "one more"})
             self.assertEqual(node.http("POST", "/v3/auth/authenticate", login).status, 429)

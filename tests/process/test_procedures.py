@@ -31,9 +31,9 @@ class Procedures(procedures.Procedure):
         with self.hurried():
             self.assertRegex(self.type(replace), "--members on db[12], db[12] lacks member db4")
             self.machine(3).start()
-            self.machine(3).wait_said("is a copy: ")
+            self.machine(3).wait_said("is a non-voter until ")
             self.assertIn("no old member db3", self.type(REPLACE))
-            self.assertIn("db3 is a copy without a vote", self.type("raftexample status --wait"))
+            self.assertIn("db3 is a non-voter, because", self.type("raftexample status --wait"))
             self.restart_one_at_a_time((1, 2))
         self.expect_voters(self.listing)
 
@@ -103,7 +103,7 @@ class Replace(procedures.Procedure):
         self.lose(3)
         self.type("raftexample member demote db3")
         with self.hurried():
-            self.assertRegex(self.type(self.read("Replace a member")[0]), "db4 +copy +up")
+            self.assertRegex(self.type(self.read("Replace a member")[0]), "db4 +non-voter +up")
 
     def test_interruption_after_the_removal(self):
         self.begin(3)

@@ -401,7 +401,7 @@ class Logins(Commands):
         token = self.start_with_token()
         watch, holder = self.watch("--env-file", "env", "/k"), self.hold("--env-file", "env")
         self.end_token(token)
-        self.pass_time_until(lambda: watch.said("waiting for a new login"), 0.25)
+        self.pass_time_until(lambda: watch.said("waiting for new credentials"), 0.25)
         self.write("env", "RAFTEXAMPLE_TOKEN=%s\n" % token_of(self.c[1], "job"))
         watch.wait_said("/key")
         self.assert_job_ends_well(holder)

@@ -302,7 +302,7 @@ class Guests(unittest.TestCase):
     def test_former_guest_does_not_call_itself_one(self):
         with SeatedCluster(1) as c:
             guest = self.start_unlisted(c)
-            guest.wait_said("is a copy: ")
+            guest.wait_said("is a non-voter until ")
             c.nodes[0].listing = guest.listing
             self.assertEqual(c.nodes[0].stop(), 0)
             c.nodes[0].start()
@@ -312,7 +312,7 @@ class Guests(unittest.TestCase):
             guest.kill()
             guest.start()
             c.wait_ready()
-            self.assertEqual((guest.stop(), guest.said("is a copy: ")), (0, []))
+            self.assertEqual((guest.stop(), guest.said("is a non-voter until ")), (0, []))
 
     def test_users(self):
         """A login of the node does not help, but one of the administrator who adds it does."""

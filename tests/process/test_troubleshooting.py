@@ -202,7 +202,7 @@ class FixedIds(Guide):
         self.you.type(init)
         copy.type(*blocks("fixed-ids.md", "Adding a member"), {"--join": "--copy --join"})
         self.wait_until_succeeds("raftexample put http://10.0.0.4:12380 /a 1")
-        self.assertRegex(self.you.type("raftexample member list http://10.0.0.1:12380"), r"(?m)^4 +copy ")
+        self.assertRegex(self.you.type("raftexample member list http://10.0.0.1:12380"), r"(?m)^4 +non-voter ")
 
         voter.lose_disk()
         voter.type(start, {others: ",4=http://10.0.0.4:12379"})

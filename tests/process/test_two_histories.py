@@ -89,8 +89,8 @@ class TwoHistories(unittest.TestCase):
             self.stop_both(c)
             status, said = recover(c[3], "--force")
             self.assertEqual(status, 1, said)
-            self.assertIn("has another history", said)
-            c[3].wait_said("has another history")
+            self.assertIn("has diverged from this node (split brain)", said)
+            c[3].wait_said("has diverged from this node (split brain)")
             self.assertEqual(c[3].said("have no data"), [])
 
     def test_status_has_the_reason(self):

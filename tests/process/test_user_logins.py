@@ -344,7 +344,7 @@ class ClosedCluster(Case):
                 + self.read(other.ca)
             )
         self.assertIn(
-            "login is for another cluster",
+            "client certificate is for another cluster",
             self.command("get", self.c.listed[0].client_url, "/a", "--login", "foreign.pem", env={}, status=1),
         )
 
@@ -470,7 +470,7 @@ class OwnCluster(Case):
         first, _, last = self.c.listed
         shop = self.add("shop", "--write", "/shop/")
         self.assertEqual([self.status(login, "PUT", "/a") for login in (None, self.nobody, shop)], [204, 204, 403])
-        self.assertIn("clients need no login", self.command("status"))
+        self.assertIn("clients need no credentials", self.command("status"))
 
         lease = first.call("lease/grant", TTL=600)["ID"]
         first.call("kv/put", key=b"/a", lease=lease)
@@ -533,10 +533,10 @@ class OwnCluster(Case):
         self.assertRegex(
             self.command("rights"), r'user "short"\n(  .*\n)*  file \w{12} of .*, signed by "raftexample \w{8}"'
         )
-        self.assertNotIn("a login expires", self.command("status"))
+        self.assertNotIn("a login file expires", self.command("status"))
         self.assertIn(b'raftexample_warning{code="login_expires"} 0\n', self.c[1].get("/metrics").body)
         self.c.pass_time(9000, step_ms=9000 * 1000)
-        self.assertIn("a login expires at", self.command("status"))
+        self.assertIn("a login file expires at", self.command("status"))
         self.assertIn(b'raftexample_warning{code="login_expires"} 1\n', self.c[1].get("/metrics").body)
         self.assertEqual(self.status(short, "GET", "/a"), 404)
         self.c.pass_time(3600, step_ms=3600 * 1000)
@@ -546,4 +546,4 @@ class OwnCluster(Case):
             "short.pem expired at .*raftexample user add short",
         )
         self.add("short")
-        self.assertNotIn("a login expire", self.command("status"))
+        self.assertNotIn("a login file expire", self.command("status"))

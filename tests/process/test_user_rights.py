@@ -49,8 +49,8 @@ class UserRights(unittest.TestCase):
         for name, meaning, then in (
             ("a", "to add your rights to these", "--read /config/ --read /prices/ --write /shop/"),
             ("b", "to leave it only your rights", named),
-            ("c", "for another login with the rights that it has", had),
-            ("d", "for a login that alone has your rights", had),
+            ("c", "for new credentials with the rights that it has", had),
+            ("d", "for a separate user with your rights", had),
         ):
             with self.subTest(meaning):
                 self.command("user", "add", name, *had.split())
@@ -115,7 +115,7 @@ class UserRights(unittest.TestCase):
     def test_administrator_needs_no_secret_and_sees_the_change(self):
         self.command("user", "add", "boss", "--admin")
         self.command("user", "add", "team", "--write", "/team/")
-        head = "the rights of team, and so of all its logins:\n"
+        head = "the rights of team, and so of all its credentials:\n"
         few, more = "--write /team/", "--read '/p*' --write /reports --write /team/"
         flags = ("team", "--write", "/reports", "--read", "/p*")
         granted = self.command("user", "grant", *flags, login="boss.pem").stdout

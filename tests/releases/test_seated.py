@@ -180,7 +180,7 @@ class Seated(Releases):
             first = c.nodes[0]
             self.assertEqual(first.put("/real", "1").status, 204)
             unused = self.grow_onto_the_package(c, None)
-            c.hurry_until(lambda: unused.said("db4 is a copy"), "the unused node to join")
+            c.hurry_until(lambda: unused.said("db4 is a non-voter"), "the unused node to join")
             self.assertEqual(unused.get("/real").body, b"1")
             used = self.grow_onto_the_package(c, "/own")
             c.wait_reason(used, "the files stay in place")

@@ -85,7 +85,7 @@ static void check_stops(struct sim *s, struct sim_node *n,
                      (int)n->id);
     }
     sim_node_crash(n, SIM_CRASH_DROP, &s->crash_rng);
-    if (start(s, n, &em) == 0 || strstr(em.text, "set back") == NULL) {
+    if (start(s, n, &em) == 0 || strstr(em.text, "rolled back") == NULL) {
         checker_fail(s->checker, "I50",
                      "node %d has forgotten that it was set back: %s",
                      (int)n->id, em.text);

@@ -81,7 +81,7 @@ static void put_member(struct buf *b, bool is_json, bool has_seats,
 {
     static const char *const names[] = {"id",         "role",  "peer_url",
                                         "client_url", "state", "name"};
-    static const size_t widths[] = {21, 9, 33, 33, 13, 16};
+    static const size_t widths[] = {21, 11, 33, 33, 13, 16};
     static const size_t with_seats[] = {5, 1, 4, 2, 3, 0};
     size_t n = has_seats ? N_CELLS : N_CELLS - 1;
 
@@ -223,12 +223,13 @@ static void warn_of_two(const struct command_line *c,
         n += !list->members[i]->islearner && list->members[i]->id != id;
     }
     if (n == 1 && !c->copy && c->words[3] == nullptr) {
-        (void)fprintf(stderr,
-                      "warning: with two voters, all writes stop if one of "
-                      "them fails: add a third member. If there are only two "
-                      "machines, make this member a copy without a vote: "
-                      "raftexample member add --copy %s %" PRIu64 " PEER-URL\n",
-                      c->to.url, id);
+        (void)fprintf(
+            stderr,
+            "warning: with two voters, all writes stop if one of them fails: "
+            "add a third member. If there are only two machines, make this "
+            "member a non-voter: raftexample member add --copy %s %" PRIu64
+            " PEER-URL\n",
+            c->to.url, id);
     }
 }
 
@@ -250,11 +251,11 @@ int member_add_and_print(const struct command_line *c, uint64_t id,
                      " has already run%s, and must keep its directory. If that "
                      "is lost, run raftexample member replace\n",
                      id,
-                     is_copy || known->islearner ? ", has no vote now" : "");
+                     is_copy || known->islearner ? ", is a non-voter now" : "");
     } else if (rc == 0) {
         warn_of_two(c, list, id);
         (void)printf("member %" PRIu64 " is added%s; %s", id,
-                     is_copy ? " as a copy, without a vote" : "", next);
+                     is_copy ? " as a non-voter" : "", next);
         print_start(c, list, id, peer_url);
     }
     cluster_free(list);
@@ -328,7 +329,7 @@ int member_demote(const struct command_line *c, struct errmsg *em)
     int rc = cluster_set_vote(&c->to, c->ids[1], false, em);
 
     if (rc == 0) {
-        (void)printf("member %s is a copy now, without a vote\n", c->words[1]);
+        (void)printf("member %s is a non-voter now\n", c->words[1]);
     }
     return rc;
 }

@@ -181,7 +181,7 @@ static int check_ids(const struct replacement *r, struct errmsg *em)
         "there is no member %s: to list the members, run raftexample member "
         "list %s. If an interrupted replacement has removed it, run "
         "raftexample member add %s %" PRIu64
-        " %s, with --copy if it had no vote",
+        " %s, with --copy if it was a non-voter",
         r->name, r->c->to.url, r->c->to.url, r->new_id, r->url);
 }
 
@@ -207,9 +207,9 @@ static int check_name(const struct replacement *r, struct errmsg *em)
     if (r->old == nullptr && !is_listed && !is_member) {
         return errmsg_text(
             em, ERR_USAGE,
-            "no voter or copy has the name \"%s\": see raftexample member list "
-            "%s. If it is removed already, give the new member its vote with "
-            "raftexample member promote",
+            "no member that can be replaced has the name \"%s\": see "
+            "raftexample member list %s. If it is removed already, give the "
+            "new member its vote with raftexample member promote",
             r->name, r->c->to.url);
     }
     if (r->old != nullptr && is_member && !was_started_as_successor(r)) {
@@ -286,7 +286,7 @@ static void print_result(const struct replacement *r)
 
     (void)printf("member %s %s\n", r->successor->listed.label,
                  r->successor->is_voter ? "votes"
-                                        : "has all data, and is a copy");
+                                        : "has all data, and is a non-voter");
     if (r->new_id != 0) {
         print_cluster(r);
         return;

@@ -131,7 +131,7 @@ static void put_warning(struct buf *b, struct diagnosis_warning *w)
 
 static void put_table(struct buf *b, const struct report *r)
 {
-    static const char row[] = "%-*s  %-7s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
+    static const char row[] = "%-*s  %-9s  %s%-11s%s  %-7s  %-8s  %-15s  %s\n";
     static const char *const colors[] = {
         [DIAGNOSIS_GOOD] = "\033[32m",
         [DIAGNOSIS_WARN] = "\033[33m",

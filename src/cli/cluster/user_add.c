@@ -195,9 +195,9 @@ static void print_choices(const struct adding *a,
         buf_printf(&b, "\nto leave it only your rights:%s%s", buf_cstr(&revoke),
                    buf_cstr(&grant));
     }
-    buf_append_str(&b, "\nfor another login with the rights that it has:");
+    buf_append_str(&b, "\nfor new credentials with the rights that it has:");
     put_add(&b, a, a->name);
-    buf_append_str(&b, "\nfor a login that alone has your rights:");
+    buf_append_str(&b, "\nfor a separate user with your rights:");
     put_add(&b, a, other_name);
     user_rights_put_flags(&b, &a->named, &none);
     (void)fprintf(stderr, "%s\n", buf_cstr(&b));
@@ -220,10 +220,10 @@ static int check_rights(const struct adding *a, struct errmsg *em)
                (held.is_admin != a->named.is_admin ||
                 !roles_are_equal(held.own, a->named.own))) {
         print_choices(a, &held);
-        rc = errmsg_text(em, ERR_REFUSED,
-                         "nothing was changed, because all logins of a user "
-                         "share its rights, and yours differ: run one of the "
-                         "choices above");
+        rc = errmsg_text(
+            em, ERR_REFUSED,
+            "nothing was changed, because all credentials of a user share its "
+            "rights, and yours differ: run one of the choices above");
     }
     return rc;
 }
@@ -579,8 +579,8 @@ static void warn_that_users_are_off(void)
 {
     log_warn(&command_logger,
              "users are not enabled yet, so passwords do not work, and a "
-             "member with --insecure needs no login: users are enabled "
-             "when all members run without --insecure and --client-ca");
+             "member with --insecure requires no credentials: users are "
+             "enabled when all members run without --insecure and --client-ca");
 }
 
 static const char *verb_for(const struct user_file *f)
@@ -624,10 +624,10 @@ static void report(const struct adding *a)
                      urls->n > 0 ? urls->items[0] : a->c->to.url);
     } else {
         put_end(&end, a);
-        (void)printf("%s %s: the login of %s%s; use it with "
-                     "RAFTEXAMPLE_LOGIN=%s\n",
-                     verb_for(&a->own), a->own.path, a->name, buf_cstr(&end),
-                     a->own.path);
+        (void)printf(
+            "%s %s: the login file of %s%s; use it with RAFTEXAMPLE_LOGIN=%s\n",
+            verb_for(&a->own), a->own.path, a->name, buf_cstr(&end),
+            a->own.path);
     }
     buf_release(&end);
     if (!a->ca.is_current) {

@@ -269,7 +269,7 @@ static void report(const struct change *ch, bool adds)
     } else {
         find_rest(ch, &after);
     }
-    (void)printf("the rights of %s, and so of all its logins:\n",
+    (void)printf("the rights of %s, and so of all its credentials:\n",
                  ch->c->words[1]);
     print_rights("  before:", &ch->held);
     print_rights("  now:   ", &after);

@@ -105,7 +105,8 @@ static void report(const struct command_line *c, bool is_confirmed)
         (void)printf("user %s has only its newest login file now\n", name);
     } else {
         (void)printf("user %s is removed%s\n", name,
-                     is_confirmed ? ", and its logins have ended" : "");
+                     is_confirmed ? ", and its credentials no longer work"
+                                  : "");
     }
 }
 

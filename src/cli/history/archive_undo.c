@@ -321,9 +321,9 @@ static int read_changes(struct archive_undo *u, const char *cluster,
                            q.dir, s->revision, revision);
     }
     if (s->is_partial) {
-        return errmsg_text(
-            em, ERR_NOT_FOUND,
-            "%s has no backup of all keys yet: try again in a minute", q.dir);
+        return errmsg_text(em, ERR_NOT_FOUND,
+                           "%s has no full backup yet: try again in a minute",
+                           q.dir);
     }
     u->unknown = max_u64(u->unknown, s->missing);
     return u->unknown == 0

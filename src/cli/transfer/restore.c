@@ -149,8 +149,9 @@ static void describe(const struct source *s, struct buf *out)
 static void put_removed(struct bytes removed, struct buf *out)
 {
     if (removed.len > 0) {
-        buf_append_str(out, "\nthese logins and rights were removed later, and "
-                            "are left out; --old-logins would restore them:");
+        buf_append_str(out,
+                       "\nthese credentials and rights were removed later, and "
+                       "are left out; --old-logins would restore them:");
         buf_append(out, removed.data, removed.len);
     }
 }
@@ -196,8 +197,8 @@ static void put_logins(const struct source *s, struct buf *out)
     list_logins(s, &list);
     if (list.len > 0) {
         buf_printf(out,
-                   "\nthese logins work again under their secret%s; newer ones "
-                   "do not:%s",
+                   "\nthese credentials work again under their secret%s; newer "
+                   "ones do not:%s",
                    s->is_backup || s->c->old_logins
                        ? ", even if they were removed later"
                        : "",
@@ -220,13 +221,13 @@ static int confirm_logins(const struct source *s,
     progress_line_clear();
     if (s->is_backup) {
         (void)fprintf(stderr,
-                      "the backup has these logins, and cannot know which of "
-                      "them were removed later:%s\n",
+                      "the backup has these credentials, and cannot know which "
+                      "of them were removed later:%s\n",
                       buf_cstr(&list));
     } else {
-        (void)fprintf(stderr,
-                      "cannot tell which logins were removed later: %s%s\n",
-                      removed->why.text, buf_cstr(&list));
+        (void)fprintf(
+            stderr, "cannot tell which credentials were removed later: %s%s\n",
+            removed->why.text, buf_cstr(&list));
     }
     if (uv_guess_handle(0) == UV_TTY &&
         terminal_confirm("let them work again")) {
@@ -234,10 +235,10 @@ static int confirm_logins(const struct source *s,
     }
     return errmsg_text(
         em, ERR_REFUSED,
-        "nothing was restored. To bring back these logins, add "
-        "--old-logins, and then remove those that must not work. To "
-        "restore only the keys, add --without-users: a cluster "
-        "without --secret then needs no login");
+        "nothing was restored. To bring back these credentials, add "
+        "--old-logins, and then remove those that must not work. To restore "
+        "only the keys, add --without-users: a cluster without --secret then "
+        "admits clients without credentials");
 }
 
 /* After a loss, people reach for the daily backup, and may forget that the

@@ -33,8 +33,9 @@ static const char *const ADVICE[] = {
         "open this member with its newest data. If that is lost, " REPLACE,
     [SITUATION_ENTRIES_DIFFER] = "keep a copy of this directory. Then " REPLACE,
     [SITUATION_FOUNDER_MISSING] =
-        "start all first members. For a new, empty group without some of them, "
-        "start the others with empty directories and a list of only themselves",
+        "start all initial members. For a new, empty group without some of "
+        "them, start the others with empty directories and a list of only "
+        "themselves",
     [SITUATION_OLDER_MEMBER] =
         "to add this member to that group, start it with a new id, an empty "
         "directory and no list of members",
@@ -42,7 +43,7 @@ static const char *const ADVICE[] = {
     [SITUATION_SECOND_CLUSTER_VOTED] = REPLACE,
     [SITUATION_FOUNDERS_DIFFER] =
         REPLACE ". If the group has no data yet, you can instead start all "
-                "first members with the same list and empty directories",
+                "initial members with the same list and empty directories",
     [SITUATION_DATA_OF_ONE_MEMBER] = CORRECT_LIST,
     [SITUATION_MEMBERS_NOT_ADDED] = CORRECT_LIST,
     [SITUATION_URLS_UNKNOWN] = CORRECT_LIST,

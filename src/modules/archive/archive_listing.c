@@ -346,10 +346,10 @@ static void place_ahead(struct archive *a)
     uint64_t written = archive_written(a).revision;
     bool is_spent = a->feed.is_lost && a->feed.whole == 0;
 
-    log_info(
-        a->o.lg,
-        "archive: %s is still being listed, so uploads begin with a new base",
-        a->o.dir);
+    log_info(a->o.lg,
+             "archive: %s is still being listed, so uploads begin with a new "
+             "full backup",
+             a->o.dir);
     if (is_spent || recent.revision < written) {
         archive_drop_draft(a);
         feed_start(&a->feed, recent, 0);

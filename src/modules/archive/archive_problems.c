@@ -77,8 +77,8 @@ void archive_report(struct archive *a, enum archive_trouble which,
     static const char *const words[][2] = {
         [ARCHIVE_CHANGES] = {"changes are not archived",
                              "changes are archived again"},
-        [ARCHIVE_BASES] = {"no further base can be written",
-                           "bases are written again"},
+        [ARCHIVE_BASES] = {"no further full backup can be written",
+                           "full backups are written again"},
         [ARCHIVE_LISTING] = {"missing files are not noticed",
                              "the files are checked again"},
     };
@@ -145,13 +145,12 @@ void archive_note_problems(struct archive *a)
                           archive_delay_ms(a) / 1000);
     } else if (a->lacks_base) {
         (void)errmsg_text(late, 0,
-                          "a backup of all keys is missing, and is being "
-                          "written");
+                          "a full backup is missing, and is being written");
     }
     if (is_recent(a, a->copy_ms)) {
         (void)errmsg_text(copy, 0,
-                          "a copy of this node writes another timeline next to "
-                          "%s/%s: a copy needs its own --archive",
+                          "a clone of this node writes another timeline next "
+                          "to %s/%s: a clone needs its own --archive",
                           a->o.dir, a->folder);
     }
 }

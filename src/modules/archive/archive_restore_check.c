@@ -217,10 +217,11 @@ static int check_plan(const struct archive *a, struct errmsg *why)
                            r->plan.last.revision, r->durable);
     }
     if (is_foreign_point(a->o.node, r->plan.last)) {
-        return errmsg_text(why, ERR_CHANGED,
-                           "bring revision %" PRIu64 " of another timeline, "
-                           "because a machine was copied or set back",
-                           r->plan.last.revision);
+        return errmsg_text(
+            why, ERR_CHANGED,
+            "bring revision %" PRIu64
+            " of another timeline, because a machine was cloned or rolled back",
+            r->plan.last.revision);
     }
     return 0;
 }

@@ -48,7 +48,7 @@ void denial_put(struct buf *b, struct bytes name,
     if (name.len > 0) {
         text_put_shown(b, name);
     } else {
-        buf_append_str(b, "a client without a login");
+        buf_append_str(b, "a client without credentials");
     }
     buf_append_str(b, " may not ");
     if (wish->action != nullptr) {

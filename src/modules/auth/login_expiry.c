@@ -66,7 +66,7 @@ void expiry_add_warning(const struct users *u, uint64_t now_s,
     }
     if (first_s != UINT64_MAX) {
         time_text_print((int64_t)first_s, time);
-        warning_add(list, WARNING_LOGIN_EXPIRES, "a login %s at %s",
+        warning_add(list, WARNING_LOGIN_EXPIRES, "a login file %s at %s",
                     now_s > first_s ? "expired" : "expires", time);
     }
 }

@@ -109,12 +109,12 @@ static void put_who_needs_login(struct buf *b, const struct rights *r)
         buf_append_str(b, "clients must log in as users:\n");
         return;
     }
-    buf_append_str(b, r->is_closed
-                          ? "clients need a login at this node; with "
-                            "--client-ca, every certificate of that CA may do "
-                            "everything\n"
-                          : "clients need no user: everybody who can connect "
-                            "to the client port may do everything\n");
+    buf_append_str(
+        b, r->is_closed
+               ? "clients need credentials at this node; with --client-ca, "
+                 "every certificate of that CA may do everything\n"
+               : "clients need no user: everybody who can connect "
+                 "to the client port may do everything\n");
     if (r->users != nullptr && r->users->users.n > 0) {
         buf_append_str(b, "users and roles are disabled, and only limit the "
                           "login files that are listed:\n");

@@ -31,7 +31,7 @@ static bool set_if_empty(const struct flag *, const char *v, void *field)
 
 static const struct flag flags[] = {
     {"if-empty", "found|restore|wait", FOR_CLUSTER,
-     "if no node has data (wait; found on loopback)", "found, restore or wait",
+     "how to bootstrap (wait; found on loopback)", "found, restore or wait",
      FLAG_OWN(set_if_empty, if_empty)},
     {0},
 };

@@ -152,7 +152,7 @@ static int add_self(struct options *o, struct endpoint to,
         return rc;
     }
     log_info(lg, "%s has added this node as member %" PRIu64 "%s", to.url,
-             o->id, o->copy ? ", a copy without a vote" : "");
+             o->id, o->copy ? ", a non-voter" : "");
     return 0;
 }
 

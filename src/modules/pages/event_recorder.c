@@ -98,7 +98,7 @@ static void tell_of_member(struct event_recorder *c, const struct raftnode *rn,
     m->name = raftnode_name(rn, id);
     if (votes != m->votes && c->is_settled) {
         events_record(rn, EVENT_MEMBERS, "member %s %s", m->name.text,
-                      votes ? "votes now" : "is a copy now, without a vote");
+                      votes ? "votes now" : "is a non-voter now");
     }
     m->votes = votes;
     if (is_connected) {

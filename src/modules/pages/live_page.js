@@ -69,8 +69,8 @@ function markHeadline(headline, icon) {
 const ROLES = {
     leader: ['leader', 'Leader'],
     voter: ['follower', 'Voter'],
-    learner: ['learner', 'Copy'],
-    copy: ['learner', 'Copy'],
+    learner: ['learner', 'Non-voter'],
+    copy: ['learner', 'Non-voter'],
     leaving: ['learner', 'Leaving'],
 };
 

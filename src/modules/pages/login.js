@@ -179,7 +179,7 @@ document.querySelector('main').before(
     makeWith(
         'p',
         {id: 'unconfirmed', role: 'alert', hidden: readItem('sessionStorage', UNCONFIRMED_ITEM) === null},
-        'This browser has forgotten your login, but the page could not end your session at the cluster. ' +
+        'This browser has logged you out, but the page could not end your session at the cluster. ' +
             'If somebody has copied its token, the copy works until it expires.',
     ),
     makeWith(
@@ -235,7 +235,7 @@ if (readItem('sessionStorage', FOCUS_ITEM)) {
 
 function identityWords({kind, name, can_log_in: canLogIn}) {
     if (kind === 'none') {
-        return [canLogIn ? 'Not logged in' : 'No login needed'];
+        return [canLogIn ? 'Not logged in' : 'No credentials needed'];
     }
     if (kind === 'pass') {
         return ['Logged in as ', make('b', '', name), ', for the tab Cluster only'];
@@ -273,23 +273,23 @@ function formWords() {
     if (hasLoginEnded()) {
         const restart = login.isPass ? ' this node has restarted,' : '';
         return [
-            'Your login has ended',
+            'Your session has ended',
             hasEdits()
                 ? 'Log in again to get your unsaved edits back. If somebody else logs in, they are discarded.'
-                : `It has expired,${restart} or an administrator has changed it.`,
+                : `It has expired,${restart} or an administrator has changed your user.`,
             'Log out',
         ];
     }
     if (formReason === 'needed' && identity?.kind === 'pass') {
         return [
             'Log in again to see the keys',
-            'When you logged in, this node could not check that with the others. So your login opens only the tab Cluster.',
+            'When you logged in, this node could not check that with the others. So your session opens only the tab Cluster.',
             '',
         ];
     }
     if (formReason === 'needed') {
         return [
-            'This cluster requires a login',
+            'This cluster requires you to log in',
             identity?.kind === 'certificate' ? 'The certificate of this browser does not give you access.' : '',
             '',
         ];
@@ -419,7 +419,7 @@ addEventListener('pageshow', ({persisted}) => {
 /* --- asking the node who we are --- */
 
 const PROXY_IN_THE_WAY =
-    'A proxy seems to be in the way. It uses the header Authorization for its own login, so yours cannot reach the cluster. ' +
+    'A proxy seems to be in the way. It uses the header Authorization for its own credentials, so yours cannot reach the cluster. ' +
     'Open the node without the proxy, or log in at the proxy with a user and password of the cluster.';
 const HINT_MS = 3000;
 const CHECK_MS = 10000;
@@ -431,7 +431,7 @@ async function readIdentity(token) {
     });
 
     if (!answer.ok && answer.status !== 401) {
-        throw new Error('This node cannot check logins yet. Try again.');
+        throw new Error('This node cannot check credentials yet. Try again.');
     }
     return {...(await answer.json()), isAccepted: answer.ok};
 }
@@ -544,7 +544,7 @@ async function askForPass(user, password) {
         refusal:
             answer.status === 401
                 ? 'Invalid user or password, as far as this node knows. It cannot ask the others now.'
-                : 'This node cannot check logins yet. Try again.',
+                : 'This node cannot check credentials yet. Try again.',
     };
 }
 
@@ -561,7 +561,9 @@ async function exchangePassword(user, password) {
     /* A pass would take the user away from their edits. */
     if (hasEdits()) {
         const late = await asked;
-        return late.isFinal ? late : {refusal: 'The cluster cannot check logins now. Your edits are kept. Try again.'};
+        return late.isFinal
+            ? late
+            : {refusal: 'The cluster cannot check credentials now. Your edits are kept. Try again.'};
     }
     const passed = askForPass(user, password);
 

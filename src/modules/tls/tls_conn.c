@@ -205,13 +205,13 @@ static const char *advice_for_other_secret(const struct tls *t)
     if (t->o.hosts != nullptr) {
         return t->o.is_for_members || t->o.now_s == nullptr
                    ? "give all members the same file for --secret"
-                   : "the client needs a new login";
+                   : "the client needs a new login file";
     }
     if (t->o.cert != nullptr) {
-        return "this login is for another cluster, or the secret has been "
-               "replaced: get a new one from raftexample user add";
+        return "this client certificate is for another cluster, or the secret "
+               "has been replaced: get a new one from raftexample user add";
     }
-    return "use that secret, or a login that it has signed";
+    return "use that secret, or a login file that it has signed";
 }
 
 /* Record why we refuse `cert`. `reason` is NULL if OpenSSL's `error` says

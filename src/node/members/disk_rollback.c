@@ -26,10 +26,10 @@
 #include "src/node/machine_services.h"
 
 #define SET_BACK                                                               \
-    "this disk was set back, or has lost data: its log ends at index %" PRIu64 \
-    ", but had reached %" PRIu64
+    "this disk was rolled back, or has lost data: its log ends at index "      \
+    "%" PRIu64 ", but had reached %" PRIu64
 
-#define NOT_REFILLED "this disk was set back, and has not caught up since"
+#define NOT_REFILLED "this disk was rolled back, and has not caught up since"
 
 /* --- the note --- */
 

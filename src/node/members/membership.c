@@ -370,8 +370,8 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     if (known != nullptr) {
         log_change(rn, "member %s %s", raftnode_name(rn, id).text,
                    votes   ? "votes now"
-                   : stays ? "is a copy now, without a vote"
-                           : "is a copy that is catching up");
+                   : stays ? "is a non-voter now"
+                           : "is a non-voter that is catching up");
         return; /* AddNode never changes the URL of a member */
     }
     roster_set(&rn->roster, id,
@@ -383,15 +383,14 @@ static void member_added(struct raftnode *rn, uint64_t id, const char *url,
     known = roster_url(&rn->roster, id);
     /* Entries of term 1 add the founders. The operator listed those, so we only
      * log them at debug level. */
-    LOG_IF(
-        rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
-        "member %s added at %s%s", raftnode_name(rn, id).text,
-        known == nullptr ? "an unknown address" : known,
-        votes ? ""
-        : conf_change_marks(raft_entry_data(e)).is_guest
-            ? " as a copy, without a vote until the leader's settings list it"
-        : stays ? " as a copy, without a vote until it is promoted"
-                : "; it votes once it is connected and has caught up");
+    LOG_IF(rn->lg, e->term == 1 ? LOG_DEBUG : log_level_of_change(rn),
+           "member %s added at %s%s", raftnode_name(rn, id).text,
+           known == nullptr ? "an unknown address" : known,
+           votes ? ""
+           : conf_change_marks(raft_entry_data(e)).is_guest
+               ? " as a non-voter, until the leader's settings list it"
+           : stays ? " as a non-voter, until it is promoted"
+                   : "; it votes once it is connected and has caught up");
     log_replacement(rn, id);
     addresses_dial(rn, id);
 }

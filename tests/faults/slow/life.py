@@ -90,7 +90,7 @@ def live(test):
 
         at = ["--cacert", ca, "https://%s.test:%d" % (wiped.name, wiped.port)]
         status = command("status", "--wait", *at)
-        test.assertEqual(len(re.findall(r"(?:leader|voter) +up", status)), 3, status)
+        test.assertEqual(len(re.findall(r" (?:leader|voter) +up", status)), 3, status)
         command("backup", *at, "s3://b/backup", env=env)
         test.assertIn("backup", bucket.objects)
 

@@ -124,12 +124,12 @@ class Company(Jobs):
                 computer.add_settings(lines)
 
     def roles(self):
-        """Return "voter" or "copy" by the address of each member."""
+        """Return "voter" or "non-voter" by the address of each member."""
         table = self.you.terminal.run("raftexample member list")[1].replace(" leader ", " voter ")
         return dict(re.findall(r"(10\.77\.0\.\d+) +(\S+) ", table))
 
     def wait_for_members(self, voters, copies=()):
-        expected = {computer.address: "copy" if computer in copies else "voter" for computer in (*voters, *copies)}
+        expected = {computer.address: "non-voter" if computer in copies else "voter" for computer in (*voters, *copies)}
         wait_for(lambda: self.roles() == expected, "the members %s" % expected, 120)
 
     def keep_members(self, three):

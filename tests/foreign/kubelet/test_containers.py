@@ -93,4 +93,4 @@ class Containers(unittest.TestCase):
 
     def has_three_voters(self):
         members = self.terminal.type("docker exec home_node1_1 raftexample member list")
-        return len(re.findall(r"\b(voter|leader)\b", members)) == 3
+        return len(re.findall(r" (voter|leader) ", members)) == 3

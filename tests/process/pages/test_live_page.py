@@ -157,7 +157,7 @@ class Shown(unittest.TestCase):
         self.wait_text("#verdict", "All 3 members are up")
         self.assertEqual(c[1].http("POST", "/%d" % big, "http://127.0.0.1:%d" % free_port()).status, 204)
         self.wait_text("#advice", "--id %d " % big)
-        self.assertEqual(self.roles()[big], "Copy")
+        self.assertEqual(self.roles()[big], "Non-voter")
 
     def test_paused(self):
         self.browser.open(self.cluster[1].url + "/")

@@ -108,7 +108,7 @@ class Access(Page):
         self.browser.open(self.start_proxy(respond).url + "/")
         self.wait_rows("/k")
         sessions.clear()
-        self.wait_text("#state", "The proxy of this node requires a login. Reload this page")
+        self.wait_text("#state", "The proxy of this node requires you to log in. Reload this page")
 
     def test_rights_for_several_folders(self):
         """The user sees all folders and keys that they may read, and their changes."""

@@ -80,7 +80,7 @@ class Logins(LoggedOut):
         self.click("#log-out")
         self.assertEqual(self.text("#log-out"), "Discard edits and log out")
         self.log_out()
-        self.wait_form("This cluster requires a login")
+        self.wait_form("This cluster requires you to log in")
         self.assert_nothing_of_anna()
         self.log_in("ben")
         self.wait_rows("/ben/note")
@@ -108,7 +108,7 @@ class Logins(LoggedOut):
         wait_for(lambda: self.node.http("POST", "/v3/auth/status", "{}", copied).status == 401, "the end of the token")
         self.browser.run("history.back()")
         self.browser.wait_across_pages("location.search === ''", "the tab Keys")
-        self.wait_form("This cluster requires a login")
+        self.wait_form("This cluster requires you to log in")
         self.assert_nothing_of_anna()
 
     @on_both_clusters
@@ -141,7 +141,7 @@ class Logins(LoggedOut):
         self.log_out()
         self.browser.call("Page.close")
         self.browser.session = first
-        self.wait_form("This cluster requires a login")
+        self.wait_form("This cluster requires you to log in")
         self.assert_nothing_of_anna()
 
     @on_both_clusters
@@ -158,7 +158,7 @@ class Logins(LoggedOut):
         self.browser.call("Page.close")
         self.browser.session = second
         self.browser.run("history.back()")
-        self.wait_form("This cluster requires a login")
+        self.wait_form("This cluster requires you to log in")
         self.assert_nothing_of_anna()
 
     @on_both_clusters
@@ -168,7 +168,7 @@ class Logins(LoggedOut):
         self.fill("#value", "draft-qzxj")
         self.end_login_of_anna()
         self.click("#save")
-        self.wait_form("Your login has ended")
+        self.wait_form("Your session has ended")
         self.assertNotRegex(self.browser.run("location.href + document.body.innerText"), "salary|qzxj")
         self.try_login("anna", "another")
         wait_for(lambda: self.is_shown("#value"), "the editor")
@@ -184,7 +184,7 @@ class Logins(LoggedOut):
         self.open_as_anna()
         self.fill("#value", "draft-qzxj")
         self.end_login_of_anna()
-        self.wait_form("Your login has ended")
+        self.wait_form("Your session has ended")
         self.log_in("ben")
         self.wait_rows("/ben/note")
         self.assert_nothing_of_anna()
@@ -196,7 +196,7 @@ class Logins(LoggedOut):
         self.browser.leave("location = '/livez'")
         self.cluster.pass_time(1001 * 3600, 1001 * 3600 * 1000)
         self.browser.run("history.back()")
-        self.wait_form("Your login has ended")
+        self.wait_form("Your session has ended")
         self.try_login("anna")
         wait_for(lambda: self.is_shown("#value"), "the editor")
         self.wait_value(VALUE)
@@ -224,13 +224,13 @@ class Logins(LoggedOut):
         self.log_in("carl")
         self.wait_text("#count", "carl may not read all keys")
         self.log_out()
-        self.wait_form("This cluster requires a login")
+        self.wait_form("This cluster requires you to log in")
 
     @pytest.mark.slow
     def test_open_cluster_offers_no_login(self):
         for place in ("", "?cluster"):
             self.browser.leave("location = %r" % self.url(place))
-            self.wait_identity("No login needed")
+            self.wait_identity("No credentials needed")
             self.assertFalse(any(map(self.is_shown, ("#log-in", "#log-out", "#login"))))
 
 

@@ -81,7 +81,7 @@ class Outage(Page):
 
         self.node.kill()
         self.node.start()
-        self.wait_text("#login-title", "Your login has ended")
+        self.wait_text("#login-title", "Your session has ended")
         self.assertIn("this node has restarted", self.text("#login-reason"))
 
     def test_login_at_a_corrupt_member_with_secret(self):

@@ -27,8 +27,12 @@ REFUSED = {
     "test_secure.test_from_tokens_to_users": old_manual.TOKENS,
 }
 
-# The old tests compare a message for people with that in secure.md, and its advice has changed.
-OLD_ADVICE, NEW_ADVICE = "to give the user this right", "to run raftexample user grant shop --write /billing/vat"
+# The old tests expect some text for people that has changed since. Each file has the old and the new words.
+REWORDED = {
+    "docs/secure.md": ("to give the user this right", "to run raftexample user grant shop --write /billing/vat"),
+    "tests/process/guides.py": (" +copy ", " +non-voter "),
+    "tests/process/test_troubleshooting.py": (" +copy ", " +non-voter "),
+}
 
 LEFT_OUT = {
     "test_every_block_has_a_test",  # these four run no program
@@ -44,8 +48,9 @@ class Guides(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.tree = old_manual.unpack(cls)
-        page = pathlib.Path(cls.tree, "docs/secure.md")
-        page.write_text(page.read_text().replace(OLD_ADVICE, NEW_ADVICE))
+        for name, (old, new) in REWORDED.items():
+            file = pathlib.Path(cls.tree, name)
+            file.write_text(file.read_text().replace(old, new))
         # Tests keep the libraries that they compile beside the program. Those of the old tests
         # have the same names as ours, so they must not get into our build directory.
         cls.program = os.path.join(cls.tree, "raftexample")

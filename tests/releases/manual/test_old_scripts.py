@@ -405,7 +405,7 @@ class Logins(Case):
         use = " >/dev/null; raftexample get /prices/tea --login shop.pem"
         self.refused(
             "Grant rights",
-            "all logins of a user share its rights, and yours differ: run one of the choices above",
+            "all credentials of a user share its rights, and yours differ: run one of the choices above",
             "raftexample user add shop --write /shop/ --read /prices/" + use,
             self.SHOP,
             step_of_changelog("Grant rights").strip() + use,
@@ -421,7 +421,7 @@ class Logins(Case):
         use = " >/dev/null\n" + Nodes.START + "await raftexample health; raftexample get /shop/a --login shop.pem"
         self.refused(
             "Confirm logins",
-            "To bring back these logins, add --old-logins",
+            "To bring back these credentials, add --old-logins",
             "raftexample restore cluster.backup --env-file etc/default/raftexample" + use,
             setup,
             step_of_changelog("Confirm logins").strip() + use,

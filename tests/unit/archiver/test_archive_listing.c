@@ -155,7 +155,7 @@ TEST(test_a_running_copy_is_reported)
     path = vfs_join("archive", name);
     sim_vfs_put(r->disk, path, text_bytes("of the copy"));
     pass(r, 12, 0);
-    assert_contains(archive_problem(&r->a), "a copy of this node");
+    assert_contains(archive_problem(&r->a), "a clone of this node");
     archive_rig_skip(r, 300);
     pass(r, 3, 0);
     assert_true(archive_is_ok(&r->a));

@@ -67,10 +67,10 @@ TEST(test_warning_in_the_last_third_and_afterwards)
         const char *cause;
     } cases[] = {
         {2999, ""},
-        {3000, "a login expires at 1970-01-01T01:00:00Z"},
-        {3600, "a login expires at 1970-01-01T01:00:00Z"},
-        {3601, "a login expired at 1970-01-01T01:00:00Z"},
-        {4200, "a login expired at 1970-01-01T01:00:00Z"},
+        {3000, "a login file expires at 1970-01-01T01:00:00Z"},
+        {3600, "a login file expires at 1970-01-01T01:00:00Z"},
+        {3601, "a login file expired at 1970-01-01T01:00:00Z"},
+        {4200, "a login file expired at 1970-01-01T01:00:00Z"},
         {4201, ""},
     };
 
@@ -87,9 +87,9 @@ TEST(test_warning_begins_at_most_30_days_before)
     issue("ann", 0, 366 * DAY_S);
     assert_string_equal(warning_at(335 * DAY_S - 1), "");
     assert_string_equal(warning_at(335 * DAY_S),
-                        "a login expires at 1971-01-01T00:00:00Z");
+                        "a login file expires at 1971-01-01T00:00:00Z");
     assert_string_equal(warning_at(340 * DAY_S),
-                        "a login expires at 1971-01-01T00:00:00Z");
+                        "a login file expires at 1971-01-01T00:00:00Z");
 }
 
 /* The older file may still be in use, but only until it has expired. */
@@ -98,7 +98,7 @@ TEST(test_newer_file_does_not_silence_the_warning)
     issue("shop", 1800, 3600);
     issue("shop", 3000, SECRET_END_S);
     assert_string_equal(warning_at(3600),
-                        "a login expires at 1970-01-01T01:00:00Z");
+                        "a login file expires at 1970-01-01T01:00:00Z");
     assert_string_equal(warning_at(3601), "");
 }
 

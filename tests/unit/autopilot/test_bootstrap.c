@@ -459,7 +459,7 @@ TEST(test_archive_that_may_be_newer_prevents_a_restore)
     others[3].is_copy = true;
     expect_waiting("archive", "--id 1 --cluster 1=" URL(1));
     set_archived(3, 3, RIG_BEGIN + 3600);
-    expect_waiting("archive", "db1 and db3 have different histories");
+    expect_waiting("archive", "db1 and db3 have different timelines");
 }
 
 TEST(test_first_seat_that_reports_no_point_restores_alone)

@@ -125,8 +125,8 @@ TEST(test_recover_does_not_choose_between_histories)
     set_running(3, 0)->state = SEAT_UNUSABLE;
     others[3].is_disputed = true;
     expect_stop();
-    expect_recover(SEAT_RECOVER_FORCED, "db3 has another history");
-    expect(SUPERVISOR_CLOSE, "cluster", "db3 has another history");
+    expect_recover(SEAT_RECOVER_FORCED, "db3 has diverged from this node");
+    expect(SUPERVISOR_CLOSE, "cluster", "db3 has diverged from this node");
     set_rival(3, 3)->is_serving = true;
     expect_recover(SEAT_RECOVER_CHOSEN_FORCED, "stop db3 for a moment");
     set_rival(3, 0);

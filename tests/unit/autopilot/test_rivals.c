@@ -71,7 +71,7 @@ TEST(test_damage_does_not_end_the_wait)
     run(TIMEOUT);
     start();
     supervisor_ended(w, ERR_DAMAGED, "crc mismatch");
-    expect_waiting("cluster", "db1 has another history");
+    expect_waiting("cluster", "db1 has diverged from this node");
     assert_int_equal(n_posts, 0);
 }
 
@@ -302,7 +302,7 @@ TEST(test_files_with_entries_that_the_leader_lacks_stay)
     raftnode_fail(cluster->nodes[2].node, RAFTNODE_REMOVED, "removed");
     supervisor_ended(w, 0, NULL);
     set_committed(set_running(1, 1), 1);
-    expect_waiting("cluster", "db1 has another history");
+    expect_waiting("cluster", "db1 has diverged from this node");
     assert_int_equal(n_posts, 0);
 }
 
@@ -314,6 +314,6 @@ TEST(test_log_that_contradicts_the_leader_stays)
     supervisor_ended(w, 0, NULL);
     expect(SUPERVISOR_CLOSE, "cluster", "entries differ");
     set_running(1, 1);
-    expect_waiting("cluster", "db1 has another history");
+    expect_waiting("cluster", "db1 has diverged from this node");
     assert_int_equal(n_posts, 0);
 }

@@ -640,7 +640,7 @@ TEST(test_member_that_was_set_back_stays_stopped)
     seen.id = 2;
     seen.peers = (struct hello_peers){.ids = {3}, .kept = {1000}};
     members_report_hello(ones[3].m->host.node, &seen);
-    expect_failure(3, "was set back");
+    expect_failure(3, "was rolled back");
     for (int i = 1; i <= N_FOUNDERS; i++) {
         stop(i);
     }

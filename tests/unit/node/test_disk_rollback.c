@@ -66,7 +66,7 @@ TEST(test_node_with_a_seat_stops_before_it_votes)
                      RAFTNODE_FAILED);
     assert_int_equal(raftnode_get_failure(c->nodes[3].node),
                      SITUATION_ENTRIES_LOST);
-    assert_contains(why, "set back");
+    assert_contains(why, "rolled back");
     assert_int_equal(raftnode_leader(c->nodes[2].node), RAFT_NONE);
 }
 
@@ -75,7 +75,7 @@ static void expect_no_start(struct sim_cluster *c)
     struct errmsg em;
 
     assert_int_equal(sim_start(c, 3, false, &em), ERR_INVALID);
-    assert_contains(em.text, "set back");
+    assert_contains(em.text, "rolled back");
 }
 
 TEST(test_node_with_a_fixed_id_stops_and_stays_stopped)

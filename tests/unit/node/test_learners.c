@@ -460,9 +460,9 @@ TEST(test_copy_without_voters)
 
     sim_stop(c, 1);
     sim_run(c, 100);
-    assert_non_null(strstr(copy->last_error, "a copy without a vote"));
+    assert_non_null(strstr(copy->last_error, "a non-voter"));
     assert_false(raftnode_healthy(copy->node, &why));
-    assert_non_null(strstr(why, "a copy without a vote"));
+    assert_non_null(strstr(why, "a non-voter"));
     copy->last_error[0] = '\0';
     sim_run(c, 100);
     assert_string_equal(copy->last_error, "");

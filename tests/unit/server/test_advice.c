@@ -29,7 +29,7 @@ TEST(test_advice_completes_or_replaces_the_text)
          "FACT; this member is already running: stop that process, or set the "
          "--id and --data-dir of another member, then start again"},
         {SITUATION_TWO_VOTERS, 0,
-         "FACT, or keep one as a copy without a vote: raftexample member "
+         "FACT, or keep one as a non-voter: raftexample member "
          "demote URL ID"},
         {SITUATION_SNAPSHOT_ERROR, -ENOSPC, "FACT; free space"},
         {SITUATION_HALF_RESTORED, ERR_INVALID,
