@@ -13,7 +13,7 @@
 newline='
 '
 
-# --- nodes and logins ---
+# --- nodes and credentials ---
 
 # is_local URL: succeed if the URL names this machine.
 is_local()
@@ -110,7 +110,7 @@ has_password()
 # --- requests ---
 
 # curl_key NODE KEY [OPTION...]: run curl for exactly this key, even if it contains
-# [, { or #. Every user of this machine can see curl's arguments, so the login goes
+# [, { or #. Every user of this machine can see curl's arguments, so credentials go
 # through a file descriptor. We also keep it out of the output of `set -x`.
 curl_key()
 (

@@ -28,11 +28,11 @@ resources:
 
 # The chart needs one of `secret`, `tls` and `insecure`.
 #
-# A secret whose entry `cluster.secret` is a file of `raftexample secret`. It gives members
-# and clients TLS and logins.
+# A secret whose entry `cluster.secret` is a file of `raftexample secret`. With it, members
+# and clients use mutual TLS (mTLS).
 secret: null
 
-# Let every pod connect without TLS or a login, as behind a service mesh.
+# Let every pod connect without TLS or credentials, as behind a service mesh.
 insecure: false
 
 # Certificates of your own CA, in place of `secret`.

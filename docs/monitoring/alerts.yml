@@ -59,8 +59,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has another history than a listed node"
-          description: "This node confirms nothing until you choose. raftexample status, /health and its log name both histories, their last writes, and the command that keeps each."
+          summary: "{{ $labels.instance }} has diverged from a listed node (split brain)"
+          description: "This node confirms nothing until you choose which data to keep. raftexample status, /health and its log name both sides, their last writes, and the command that keeps each."
 
       - alert: RaftexampleListsDiffer
         expr: raftexample_lists_differ{job="raftexample"} == 1
@@ -316,7 +316,7 @@ groups:
           summary: "{{ $labels.instance }}: a login file expires soon, or has just expired"
           description: "Programs with that file are refused from then on. raftexample status shows an administrator whose it is. Replace it with raftexample user add NAME, and then end it with raftexample user remove NAME --file ID."
 
-      # It takes time to hand out new logins, but the old secret works until the change is finished.
+      # It takes time to hand out new credentials, but the old secret works until the change is finished.
       - alert: RaftexampleTwoSecrets
         expr: raftexample_warning{job="raftexample", code="secret_changing"} == 1
         for: 1d
@@ -324,7 +324,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} has had two secrets for a day"
-          description: "Finish replacing the secret, so that all members have the same single line. raftexample rights shows which logins still depend on the old one."
+          description: "Finish replacing the secret, so that all members have the same single line. raftexample rights shows which credentials still depend on the old one."
 
       # Most of these are normal while you change a setting on one machine after another.
       - alert: RaftexampleSettings

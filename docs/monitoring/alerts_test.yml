@@ -108,7 +108,7 @@ tests:
       - *up
       - series: etcd_server_healthcheck{job="raftexample", instance="a", type="health", name="health"}
         values: 1x90
-      - series: etcd_server_healthcheck{job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a copy and does not vote yet"}
+      - series: etcd_server_healthcheck{job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a non-voter"}
         values: 0x90
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
@@ -116,7 +116,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 90m
         exp_samples:
-          - labels: ALERTS{alertname="RaftexampleNotReady", alertstate="firing", severity="warning", job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a copy and does not vote yet"}
+          - labels: ALERTS{alertname="RaftexampleNotReady", alertstate="firing", severity="warning", job="raftexample", instance="a", type="readyz", name="non_learner", reason="this member is a non-voter"}
             value: 1
 
   - name: a snapshot that cannot be saved
@@ -179,7 +179,7 @@ tests:
       - expr: ALERTS
         eval_time: 90m
 
-  - name: a node that has met another history
+  - name: a node whose data has diverged from that of another
     interval: 1m
     input_series:
       - *up
@@ -416,7 +416,7 @@ tests:
           - labels: ALERTS{alertname="RaftexampleCertificateEndsThisWeek", alertstate="firing", severity="critical", job="raftexample", instance="a", source="https://b:2380", subject="CN=b"}
             value: 1
 
-  - name: a login that nobody has replaced
+  - name: a login file that nobody has replaced
     interval: 1m
     input_series:
       - *up
