@@ -37,8 +37,9 @@
     "upgrade to 0.9 first, node by node, or stop all nodes and start the new " \
     "release"
 
-/* How far a member has uploaded its archive to a bucket (src/modules/archive).
- * All zero if the member does not upload, or if its uploads are failing. */
+/* How far a member has uploaded its archive (src/modules/archive). All zero if
+ * the member does not upload, or if its uploads are failing. A directory counts
+ * as a bucket here, but members of 0.9 announce nothing for one. */
 struct hello_upload {
     uint64_t bucket;   /* checksum of the bucket's address; never 0 */
     uint64_t revision; /* last revision safely stored in the bucket */

@@ -208,6 +208,26 @@ void archiving_check(struct archiving *g)
 
 /* --- the end of a run --- */
 
+/* Return whether the archive reports no problem. All places have the same path,
+ * so it may report one if another member has a place of its own. */
+static bool is_calm(const struct archiving *g)
+{
+    const struct archive *a = &g->archivist.a;
+    const char *problem = archive_problem(a);
+
+    if (problem != a->problems[ARCHIVE_UNSHARED].text) {
+        return problem == NULL;
+    }
+    for (uint64_t id = 1; id <= SIM_NODES_MAX; id++) {
+        const struct archiving *other = g->s->machines[id].archive;
+
+        if (other != NULL && other->archivist.place != g->archivist.place) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_well(const struct sim *s, struct archiving *g)
 {
     struct archive_moment last = {0};
@@ -219,8 +239,7 @@ static bool is_well(const struct sim *s, struct archiving *g)
     }
     archivist_follow_advice(&g->archivist);
     last.revision = kvstore_revision(machine_store(g->m->n.node));
-    return archive_problem(&g->archivist.a) == NULL &&
-           place_has(g->archivist.place, &present, &last);
+    return is_calm(g) && place_has(g->archivist.place, &present, &last);
 }
 
 static const struct archiving *find_ill(const struct sim *s)

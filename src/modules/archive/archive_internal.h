@@ -100,8 +100,8 @@ void archive_maybe_end_listing(struct archive *a);
 
 /* --- functions in archive_standby.c --- */
 
-/* Decide whether we upload to the bucket or stand by, and tell the other
- * members. */
+/* Note how far another member has uploaded, and tell the others how far we
+ * have. With a bucket, also decide whether we upload or stand by. */
 void archive_share_work(struct archive *a);
 
 /* Called when we shut down while standing by. Unless the leader is uploading,
@@ -113,6 +113,9 @@ void archive_share_last_work(struct archive *a);
 /* Return a checksum of the archive's location, which identifies the archive to
  * other members. It is never 0. */
 uint64_t archive_place_sum(const struct archive *a, bool is_encrypted);
+
+/* Return whether a connected member has the same path or URL in --archive. */
+bool archive_has_other_writer(const struct archive *a);
 
 /* Tell the other members where we archive, and with which key. */
 void archive_announce_settings(const struct archive *a);

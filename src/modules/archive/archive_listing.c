@@ -15,6 +15,7 @@
 #include "src/base/log.h"
 #include "src/machine/history_hash.h"
 #include "src/archive/encrypted_names.h"
+#include "src/node/machine_services.h"
 
 /* How often we list the archive. For every LIST_FILES files in it, we wait one
  * more such interval. */
@@ -26,6 +27,10 @@
 /* If a listing takes longer than this, we start to upload without its
  * result. */
 #define PATIENCE_MS 2000
+
+/* How old the newest file of another member may look. rclone caches listings
+ * for five minutes, and an idle member writes one file a minute. */
+#define CACHED_LISTING_S 480
 
 /* A new archive starts with the store's existing history, but only if that has
  * at most this many changes. With more, the store could drop some before we
@@ -264,18 +269,18 @@ static const struct archive_file *find_end(const struct archive *a,
 static void report_gap(struct archive *a, const struct archive_files *files,
                        uint64_t next)
 {
-    /* If this member has never written to the directory before, there is no gap
-     * to report, because the other members have kept writing. */
-    bool has_written = a->is_bucket;
+    /* A new member has no gap to report if others have kept writing to its
+     * directory. Their files are just a few seconds behind. */
+    bool is_our_gap = a->is_bucket || !archive_has_other_writer(a);
     uint64_t reached = 0;
 
     for (size_t i = 0; i < files->n; i++) {
         if (!files->items[i].is_old) {
             reached = max_u64(reached, files->items[i].to.revision);
-            has_written |= is_of_member(&files->items[i], a->o.id);
+            is_our_gap |= is_of_member(&files->items[i], a->o.id);
         }
     }
-    if (!has_written || reached == 0 || a->stands_by) {
+    if (!is_our_gap || reached == 0 || a->stands_by) {
         return;
     }
     if (reached < next) {
@@ -577,9 +582,35 @@ static void check_twins(struct archive *a, const struct archive_files *files)
     }
 }
 
-/* Check that the uploading member's files really arrive in our bucket. That
- * member may use a different S3 endpoint, where the same URL names another
- * bucket. */
+/* --- the files of another member --- */
+
+static void report_unshared(struct archive *a, bool is_shared)
+{
+    struct errmsg *alarm = &a->problems[ARCHIVE_UNSHARED];
+    bool is_new = !archive_has(a, ARCHIVE_UNSHARED);
+
+    if (is_shared) {
+        alarm->text[0] = '\0';
+        return;
+    }
+    (void)errmsg_text(alarm, 0,
+                      "%s is not the same archive as on member %s, whose files "
+                      "are missing here",
+                      a->o.dir, raftnode_name(a->o.node, a->uploader).text);
+    (void)errmsg_add_advice(
+        alarm, 0, ": %s, or give separate archives different names",
+        a->is_bucket ? "use the same S3 endpoint on all members"
+                     : "mount the same share on all members");
+    if (is_new) {
+        log_error(a->o.lg, "archive: %s", alarm->text);
+    }
+}
+
+/* Check that the uploading member's files really arrive in our archive. Its
+ * path may lead to a local disk, or its URL to another S3 endpoint.
+ *
+ * We stand by only if we see all that it has announced. To rule out the alarm,
+ * a recent file is enough, because a mount may cache its listings. */
 static void check_uploader(struct archive *a, const struct archive_files *files)
 {
     if (a->announced == 0) {
@@ -588,13 +619,21 @@ static void check_uploader(struct archive *a, const struct archive_files *files)
         a->uploader = a->confirmed;
         return;
     }
+    bool has_recent = false;
+
     a->confirmed = 0;
     for (size_t i = 0; i < files->n; i++) {
-        if (is_of_member(&files->items[i], a->uploader) &&
-            files->items[i].to.revision >= a->announced) {
+        const struct archive_file *f = &files->items[i];
+
+        if (!is_of_member(f, a->uploader)) {
+            continue;
+        }
+        if (f->to.revision >= a->announced) {
             a->confirmed = a->uploader;
         }
+        has_recent |= f->until + CACHED_LISTING_S > a->list_second;
     }
+    report_unshared(a, a->confirmed != 0 || has_recent);
 }
 
 /* --- when a base is needed --- */

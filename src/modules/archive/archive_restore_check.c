@@ -9,7 +9,7 @@
  * node read at startup.
  *
  * Every member that writes also rehearses. For a bucket that is one member. For
- * a directory it is all of them, because each may have its own disk. A listing
+ * a directory it is all of them, because each may have its own path. A listing
  * can miss files that are just being joined or deleted, so we raise the alarm
  * only after two failures in a row. */
 

@@ -1,7 +1,9 @@
 /* Only one member needs to upload to a bucket, while the others stand by (see
  * archive.h). On each tick we read what the other members have announced in
  * their hellos, decide whether to upload or stand by, and announce our own
- * progress. */
+ * progress. With a directory we never stand by, but still exchange the
+ * progress, so that a listing can check whether we share it
+ * (archive_listing.c). */
 
 #include "src/modules/archive/archive_internal.h"
 
@@ -110,24 +112,35 @@ static void announce(const struct archive *a)
     members_announce_upload(a->o.node, &own);
 }
 
-static void decide(struct archive *a)
+/* Remember what member `id` has announced, for the next listing to check. If it
+ * is a new uploader, we list at once. */
+static void note_uploader(struct archive *a, uint64_t id, uint64_t revision)
 {
-    struct hello_upload u = {};
-    uint64_t wait_ms;
-    uint64_t id = find_uploader(a, &u, &wait_ms);
+    if (revision != 0 && id != a->uploader) {
+        a->uploader = id;
+        a->announced = 0; /* the running listing is too old to confirm it */
+        a->list_ms = 0;
+        a->heard_ms = a->now_ms;
+    }
+    a->uploader_revision = revision;
+    /* The operator may have given the other members another archive. If one of
+     * them announces uploads again, we check it as a new uploader. */
+    if (revision == 0 && archive_has(a, ARCHIVE_UNSHARED)) {
+        a->problems[ARCHIVE_UNSHARED].text[0] = '\0';
+        a->uploader = a->announced = 0;
+    }
+}
+
+/* `id`, `u` and `wait_ms` come from find_uploader. */
+static void decide(struct archive *a, uint64_t id, struct hello_upload u,
+                   uint64_t wait_ms)
+{
     /* We rely on the other member only once we have seen its files, and only if
      * it has not left a gap that we could fill. */
     bool helps = u.revision != 0 && id == a->confirmed &&
                  (u.gap <= archive_written(a).revision || a->feed.is_lost);
     bool is_being_confirmed = id != a->confirmed && a->lister.is_busy;
 
-    if (u.revision != 0 && id != a->uploader) {
-        a->uploader = id;
-        a->announced = 0; /* the running listing is too old to confirm it */
-        a->list_ms = 0;
-        a->heard_ms = a->now_ms;
-    }
-    a->uploader_revision = u.revision;
     if (helps || (id != 0 && (u.revision == 0 || is_being_confirmed))) {
         a->heard_ms = a->now_ms;
     }
@@ -157,7 +170,14 @@ static void decide(struct archive *a)
 void archive_share_work(struct archive *a)
 {
     if (!a->changes.is_busy && !a->is_stopping && !archive_is_barred(a)) {
-        decide(a);
+        struct hello_upload u = {};
+        uint64_t wait_ms;
+        uint64_t id = find_uploader(a, &u, &wait_ms);
+
+        note_uploader(a, id, u.revision);
+        if (a->is_bucket) {
+            decide(a, id, u, wait_ms);
+        }
     }
     announce(a);
 }

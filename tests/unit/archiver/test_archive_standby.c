@@ -5,10 +5,12 @@
 #include "src/modules/archive/archive.h"
 
 #include "src/archive/point_in_time.h"
+#include "src/base/alloc.h"
 #include "src/base/text.h"
 #include "src/machine/machine.h"
 #include "src/machine/state.h"
 #include "src/node/members/members.h"
+#include "src/os/vfs.h"
 #include "tests/lib/mem_bucket.h"
 #include "tests/lib/sim_corruption.h"
 #include "tests/lib/test.h"
@@ -154,9 +156,8 @@ static void pass(unsigned seconds, uint64_t writer)
     }
 }
 
-/* Check that the bucket has all keys, and that no member has an alarm unless it
- * is denied. */
-static void expect_all(void)
+/* Check that the bucket has all keys. Returns its last revision. */
+static uint64_t expect_all_keys(void)
 {
     struct sim_vfs *disk = sim_vfs_new();
     struct archive_query q = {.fs = sim_vfs_base(disk),
@@ -175,16 +176,25 @@ static void expect_all(void)
     if (kvstore_get(got.store, text_bytes("/0"), &value)) {
         assert_true(text_is(value, "v"));
     }
-    for (uint64_t id = 1; id <= N; id++) {
-        if (!w.is_denied[id]) {
-            assert_true(archive_is_ok(&w.archives[id]));
-            assert_int_equal(w.archives[id].durable,
-                             kvstore_revision(got.store));
-        }
-    }
+    uint64_t revision = kvstore_revision(got.store);
+
     assert_int_equal(w.buckets[0].n_changed, 0);
     archive_state_release(&got);
     sim_vfs_free(disk);
+    return revision;
+}
+
+/* Also check that no member has an alarm, unless it is denied. */
+static void expect_all(void)
+{
+    uint64_t revision = expect_all_keys();
+
+    for (uint64_t id = 1; id <= N; id++) {
+        if (!w.is_denied[id]) {
+            assert_true(archive_is_ok(&w.archives[id]));
+            assert_int_equal(w.archives[id].durable, revision);
+        }
+    }
 }
 
 static unsigned count_uploaders(void)
@@ -439,16 +449,134 @@ TEST(test_the_uploader_is_confirmed_late)
     assert_int_equal(count_uploaders(), 1);
 }
 
-/* The same URL leads to another store at one member. Both get everything. */
-TEST(test_two_buckets_with_one_name)
+/* --- one name for several places --- */
+
+#define NOT_SHARED "is not the same archive"
+
+/* The same URL leads to another store at one member. Both get everything, but
+ * only for as long as that member runs. */
+TEST(test_two_buckets_with_one_name_raise_the_alarm)
 {
     uint64_t leader = begin(2);
 
+    assert_int_not_equal(leader, 2);
     pass(40, leader);
-    expect_all();
+    expect_all_keys();
     w.links[0].bucket = &w.buckets[1];
+    expect_all_keys();
+    assert_contains(archive_problem(&w.archives[leader]), NOT_SHARED);
+    assert_contains(archive_problem(&w.archives[2]), NOT_SHARED);
+
+    w.links[0].bucket = w.links[2].bucket = &w.buckets[0];
+    restart_with_keys(2, NULL);
+    pass(10, leader);
     expect_all();
 }
+
+/* Let member `id` archive to the directory `dir`, on the disk of the member
+ * `owner`. */
+static void use_directory(uint64_t id, const char *dir, uint64_t owner)
+{
+    w.archives[id].o.dir = dir;
+    w.archives[id].o.fs = sim_vfs_base(w.c->nodes[owner].disk);
+    w.archives[id].o.seed += N;
+    restart_with_keys(id, NULL);
+}
+
+static unsigned count_alarms(void)
+{
+    unsigned n = 0;
+
+    for (uint64_t id = 1; id <= N; id++) {
+        n += !archive_is_ok(&w.archives[id]);
+    }
+    return n;
+}
+
+TEST(test_three_directories_with_one_path_raise_the_alarm)
+{
+    uint64_t leader = begin(0);
+
+    for (uint64_t id = 1; id <= N; id++) {
+        use_directory(id, "archive", id);
+    }
+    pass(20, leader);
+    for (uint64_t id = 1; id <= N; id++) {
+        assert_contains(archive_problem(&w.archives[id]), NOT_SHARED);
+    }
+    for (uint64_t id = 1; id <= N; id++) {
+        use_directory(id, "archive", leader);
+    }
+    pass(20, leader);
+    assert_int_equal(count_alarms(), 0);
+}
+
+/* All members but one move to another share. The old share still has their
+ * files, so only the age of those shows that they no longer write to it. */
+TEST(test_a_directory_that_is_no_longer_shared_raises_the_alarm)
+{
+    uint64_t leader = begin(0);
+    uint64_t odd = sim_other(leader);
+    char *path;
+
+    for (uint64_t id = 1; id <= N; id++) {
+        use_directory(id, "archive", odd);
+    }
+    pass(20, leader);
+    assert_int_equal(count_alarms(), 0);
+
+    struct vfs *share = sim_vfs_base(w.c->nodes[leader].disk);
+
+    path = vfs_join("archive", w.archives[odd].head.cluster);
+    assert_int_equal(vfs_mkdir(share, "archive"), 0);
+    assert_int_equal(vfs_mkdir(share, path), 0);
+    xfree(path);
+    for (uint64_t id = 1; id <= N; id++) {
+        if (id != odd) {
+            use_directory(id, "archive", leader);
+        }
+    }
+    pass(20, leader);
+    w.now_ms += 600000;
+    pass(20, leader);
+    assert_contains(archive_problem(&w.archives[odd]), NOT_SHARED);
+}
+
+TEST(test_directories_with_different_paths_may_be_separate)
+{
+    static const char *const dirs[N + 1] = {NULL, "a", "b", "c"};
+    uint64_t leader = begin(0);
+
+    for (uint64_t id = 1; id <= N; id++) {
+        use_directory(id, dirs[id], id);
+    }
+    pass(20, leader);
+    assert_int_equal(count_alarms(), 0);
+}
+
+/* A member that has lost its disk returns with a new id, and without the
+ * store's history. No other member has filled its archive meanwhile. */
+TEST(test_a_new_member_reports_the_gap_in_an_archive_of_its_own)
+{
+    uint64_t leader = begin(0);
+    uint64_t odd = sim_other(leader);
+    struct archive *a = &w.archives[odd];
+    struct kvstore *s = machine_of(w.c->nodes[odd].node)->store;
+
+    a->o.id = N + 1;
+    use_directory(odd, "own", odd);
+    pass(10, leader);
+    archive_close(a);
+    pass(10, leader);
+    assert_int_equal(kvstore_compact(s, kvstore_revision(s)), 0);
+    a->o.id = odd;
+    use_directory(odd, "own", odd);
+    pass(10, leader);
+    assert_int_not_equal(a->n_lost, 0);
+    assert_false(archive_is_ok(a));
+}
+
+/* --- the rules of a bucket, and bases --- */
 
 TEST(test_a_bucket_that_forbids_deletion)
 {
