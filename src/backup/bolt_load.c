@@ -29,6 +29,7 @@ struct loading {
     struct kvstore *store;
     struct etcd_database *db;
     uint64_t compacted;
+    struct secret_set secrets; /* those that the passwords belong to */
     struct errmsg *em;
 };
 
@@ -179,8 +180,9 @@ static bool has_no_password(struct bytes options)
 
 /* Add a user to the store. The roles must be loaded already. Returns false if
  * `value` is damaged. */
-static bool load_user(struct kvstore *store, struct bytes value)
+static bool load_user(struct loading *l, struct bytes value)
 {
+    struct kvstore *store = l->store;
     struct auth_change c = {.kind = AUTH_USER_ADD, .name = name_in(value)};
     struct pb_reader r = pb_reader_of(value);
     struct pb_field f;
@@ -191,6 +193,9 @@ static bool load_user(struct kvstore *store, struct bytes value)
             c.secret = f.bytes;
         } else if (f.number == 4 && f.wire == PB_BYTES) {
             c.no_password = has_no_password(f.bytes);
+        } else if (f.number == USER_FIELD_SECRET && f.wire == PB_VARINT) {
+            c.password_secret = f.value;
+            (void)secret_set_add(&l->secrets, f.value);
         }
     }
     rc = rc < 0 ? rc : kvstore_change_users(store, &c);
@@ -202,6 +207,17 @@ static bool load_user(struct kvstore *store, struct bytes value)
         rc = c.role.len > 0 ? kvstore_change_users(store, &c) : 0;
     }
     return rc == 0;
+}
+
+/* Record the secrets of the passwords as the cluster's. A node with another
+ * secret then refuses these passwords from its start. */
+static int record_secrets(struct loading *l)
+{
+    const struct auth_change c = {.kind = AUTH_SECRETS,
+                                  .secrets = l->secrets.ids,
+                                  .n_secrets = l->secrets.n};
+
+    return kvstore_change_users(l->store, &c);
 }
 
 /* --- loading other buckets of etcd's database --- */
@@ -249,7 +265,7 @@ static int take_user(void *arg, struct bytes key, struct bytes value)
 
     (void)key;
     l->db->n_users++;
-    return l->db->skips_users || load_user(l->store, value)
+    return l->db->skips_users || load_user(l, value)
                ? 0
                : bad_entry(l, "user", l->db->n_users);
 }
@@ -283,7 +299,7 @@ static int load_all(struct loading *l)
         return bad_entry(l, "revision", l->compacted);
     }
     kvstore_go_on_at(l->store, l->compacted);
-    return 0;
+    return record_secrets(l);
 }
 
 bool etcd_database_begins(const uint8_t head[20])

@@ -104,25 +104,41 @@ static void encode_role(struct buf *b, const struct role *role)
     }
 }
 
-static void encode_user(struct buf *b, const struct user *user)
+/* Return the secret with which the user's password will end, or 0 if the
+ * cluster has none. */
+static uint64_t secret_of(const struct users *u, const struct user *user)
 {
+    return user->password_secret == 0 && u->secrets.trusted.n > 0
+               ? u->secrets.trusted.ids[0]
+               : user->password_secret;
+}
+
+/* We leave out a password that has ended with its secret, because etcd would
+ * accept it again. */
+static void encode_user(struct buf *b, const struct users *u,
+                        const struct user *user)
+{
+    bool has_password = user_has_working_password(u, user);
     size_t at;
 
     pb_append_bytes(b, 1, user->base.name);
-    pb_append_bytes(b, 2, user->password);
+    pb_append_bytes(b, 2, has_password ? user->password : (struct bytes){});
     for (size_t i = 0; i < user->roles.n; i++) {
         pb_append_bytes(b, 3, user->roles.items[i]->name);
     }
     at = pb_begin_message(b, 4);
     pb_append_u64(b, 1, user->no_password);
     pb_end_message(b, at);
+    if (has_password) {
+        pb_append_u64(b, USER_FIELD_SECRET, secret_of(u, user));
+    }
 }
 
 /* Write all users or all roles. Returns ERR_TOO_LARGE if there are more than
  * 65535. */
-static int put_names(struct saving *s, const struct names *names,
-                     bool are_users)
+static int put_names(struct saving *s, const struct users *u, bool are_users)
 {
+    const struct names *names = are_users ? &u->users : &u->roles;
     int rc = 0;
 
     bolt_writer_use_one_leaf(&s->w);
@@ -131,7 +147,7 @@ static int put_names(struct saving *s, const struct names *names,
 
         buf_reset(&s->value);
         if (are_users) {
-            encode_user(&s->value, container_of(item, struct user, base));
+            encode_user(&s->value, u, container_of(item, struct user, base));
         } else {
             encode_role(&s->value, container_of(item, struct role, base));
         }
@@ -201,10 +217,10 @@ static int fill(struct saving *s, const char *bucket,
         return put_auth(s, users, db);
     }
     if (users != nullptr && strcmp(bucket, "authRoles") == 0) {
-        return put_names(s, &users->roles, false);
+        return put_names(s, users, false);
     }
     if (users != nullptr && strcmp(bucket, "authUsers") == 0) {
-        return put_names(s, &users->users, true);
+        return put_names(s, users, true);
     }
     return 0;
 }

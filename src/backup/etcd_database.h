@@ -27,6 +27,9 @@
  * A Permission has the fields right (1), key (2) and range_end (3). Options has
  * no_password (1).
  *
+ * A User also has a field of our own, USER_FIELD_SECRET, with the id of the
+ * secret that its password belongs to (src/kv/users.h). etcd ignores it.
+ *
  * Numbers are big-endian. We leave out the fields that were added in 3.6, so
  * that every release accepts the file.
  *
@@ -52,6 +55,8 @@ struct vfs_file;
 
 /* Check the first 20 bytes of a file for bbolt's magic number. */
 bool etcd_database_begins(const uint8_t head[20]);
+
+#define USER_FIELD_SECRET 1000
 
 #define TIME_NOTE    "raftexample time"
 #define TIME_NOTE_AT 128

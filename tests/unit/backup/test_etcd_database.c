@@ -298,6 +298,64 @@ TEST(test_users_come_back)
     kvstore_free(s);
 }
 
+static void add_user(struct kvstore *s, const char *name, uint64_t secret)
+{
+    change(s, (struct auth_change){.kind = AUTH_USER_ADD,
+                                   .name = text(name),
+                                   .secret = text("$2b$10$hash"),
+                                   .password_secret = secret});
+}
+
+static void trust_only(struct kvstore *s, uint64_t secret)
+{
+    change(s, (struct auth_change){
+                  .kind = AUTH_SECRETS, .secrets = &secret, .n_secrets = 1});
+}
+
+static bool can_log_in(const struct kvstore *s, const char *name)
+{
+    const struct users *u = kvstore_users(s);
+
+    return user_has_working_password(u, users_find(u, text(name)));
+}
+
+TEST(test_passwords_end_with_their_secret)
+{
+    enum {
+        STOLEN = 1,
+        PRESENT = 2,
+        OTHER = 3
+    };
+    struct kvstore *s = kvstore_new(1);
+    struct etcd_database db = {};
+
+    kvstore_begin_revisions(s);
+    add_user(s, "thief", STOLEN);
+    trust_only(s, STOLEN);
+    trust_only(s, PRESENT);
+    add_user(s, "anna", PRESENT);
+    add_user(s, "ben", 0);
+
+    struct memory_file *f = save(s);
+    struct kvstore *back = load(f, &db);
+
+    /* etcd knows no secrets, so the hash itself must be gone. */
+    assert_int_equal(
+        users_find(kvstore_users(back), text("thief"))->password.len, 0);
+    assert_true(can_log_in(back, "anna"));
+    assert_true(can_log_in(back, "ben"));
+
+    /* A node with another secret checks this before it accepts a password. */
+    assert_true(secret_set_equal(&kvstore_users(back)->secrets.trusted,
+                                 &kvstore_users(s)->secrets.trusted));
+    trust_only(back, OTHER);
+    assert_false(can_log_in(back, "anna"));
+    assert_false(can_log_in(back, "ben"));
+    kvstore_free(back);
+    memory_file_free(f);
+    kvstore_free(s);
+}
+
 /* --- databases of other programs --- */
 
 /* The database has a permission for an empty range, a key whose lease is
