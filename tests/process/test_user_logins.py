@@ -472,6 +472,15 @@ class OwnCluster(Case):
         self.assertEqual([self.status(login, "PUT", "/a") for login in (None, self.nobody, shop)], [204, 204, 403])
         self.assertIn("clients need no login", self.command("status"))
 
+        # Whatever a stranger did to the users would outlast the closing of the cluster.
+        for method, fields in (
+            ("auth/user/add", {"name": "root", "password": "planted"}),
+            ("auth/user/grant", {"user": "shop", "role": "root"}),
+            ("auth/enable", {}),
+        ):
+            for stranger in (None, self.nobody):
+                self.assertIn(b"need a login", self.call(stranger, method, **fields).body, method)
+
         lease = first.call("lease/grant", TTL=600)["ID"]
         first.call("kv/put", key=b"/a", lease=lease)
         self.assertEqual(self.call(shop, "lease/revoke", ID=lease).status, 403)
