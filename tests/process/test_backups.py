@@ -231,6 +231,17 @@ class Backups(WithShim):
             r = run("backup", urls[0], os.path.join(self.dir, "old"), status=0)
             self.assertIn("the last writes may be missing", r.stderr)
 
+    def test_backup_of_a_member_that_is_cut_off_has_the_age_of_its_data(self):
+        with TimedCluster(2) as c:
+            self.assertEqual(c[1].put("/k", "old").status, 204)
+            written = json.loads(c[1].http("GET", "/k", headers={"X-Versions": "1"}).body)["time"]
+            c[2].kill()
+            c.hurry_until(lambda: c[1].page("/health").status == 503, "the member to be cut off")
+            c.pass_time(5)
+            path = saved(command("backup", client_url(c[1]), self.dir))
+            self.assertIn("the state as of " + written, command("archive", path, env={"TZ": "UTC"}))
+            self.assertEqual(c[1].status()["protection"]["last_backup"], 0)
+
     def test_member_without_files(self):
         """The backup of a member without files is a database of etcd. It does not
         replace other backups in the directory."""
