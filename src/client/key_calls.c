@@ -298,10 +298,11 @@ static int grant_ttl(const struct endpoint *to, uint64_t ttl_s,
     return lease_call_grant_id(to, id, ttl_s, out, em);
 }
 
-/* Write or delete the key with exactly the name `key`. */
+/* Write or delete the key with exactly the name `key`. Unless `mark` is empty,
+ * delete that key in the same transaction. */
 static int write_exact(const struct endpoint *to, const struct key_write *w,
-                       struct bytes key, struct key_change *out,
-                       struct errmsg *em)
+                       struct bytes key, struct bytes mark,
+                       struct key_change *out, struct errmsg *em)
 {
     struct granted_lease lease = {.id = w->lease};
     int rc = w->ttl_s > 0 ? grant_ttl(to, w->ttl_s, &lease, em) : 0;
@@ -313,13 +314,35 @@ static int write_exact(const struct endpoint *to, const struct key_write *w,
         w->has_condition
             ? txn_if_revision(key, w->if_revision)
             : (struct txn_compare){.key = key, .target = TXN_LEASE};
-    struct txn_op op = w->is_deletion ? txn_op_delete(key, (struct bytes){})
-                                      : txn_op_put(key, w->value, lease.id);
+    struct txn_op ops[] = {
+        w->is_deletion ? txn_op_delete(key, (struct bytes){})
+                       : txn_op_put(key, w->value, lease.id),
+        txn_op_delete(mark, (struct bytes){}),
+    };
     const struct txn t = {.compares = &condition,
                           .n_compares = w->has_condition || w->if_no_lease,
-                          .success = {&op, 1}};
+                          .success = {ops, mark.len > 0 ? 2 : 1}};
 
     return send_change(to, &t, out, em);
+}
+
+/* Put the name of the mark of `key` into `mark`, or leave that empty if there
+ * is no such key. We look first, because the rights for `key` may not cover its
+ * mark, and the cluster would then refuse the whole deletion. */
+static int find_mark(const struct endpoint *to, struct bytes key,
+                     const char *suffix, struct buf *mark, struct errmsg *em)
+{
+    Etcd__RangeResponse *r = nullptr;
+
+    buf_append(mark, key.data, key.len);
+    buf_append_str(mark, suffix);
+    int rc = range_call(to, (struct txn_range){.key = buf_bytes(mark)}, &r, em);
+
+    if (rc < 0 || r->n_kvs == 0) {
+        buf_reset(mark);
+    }
+    cluster_free(r);
+    return rc == ERR_PERMISSION_DENIED ? 0 : note_unsent(rc, em);
 }
 
 /* Decide whether to try a plain PUT, which saves us a separate lease request if
@@ -342,22 +365,26 @@ int key_write(const struct endpoint *to, const struct key_write *w,
 {
     Etcd__RangeResponse *found;
     struct bytes key = w->key;
+    AUTO_BUF mark = {};
     int rc;
 
     *out = (struct key_change){};
     if (should_try_path(to, w)) {
         rc = write_to_path(to, w, out, em);
         return rc != ERR_CHANGED && real_etcd_has_refused(to, rc)
-                   ? write_exact(to, w, key, out, em)
+                   ? write_exact(to, w, key, (struct bytes){}, out, em)
                    : rc;
     }
     rc = note_unsent(key_get(to, key, &found, em), em);
     if (found != nullptr) {
         key = etcd_key(found->kvs[0]);
     }
+    if (found != nullptr && w->mark_suffix != nullptr) {
+        rc = find_mark(to, key, w->mark_suffix, &mark, em);
+    }
     /* The client may be allowed to write a key that it cannot read. */
     if (rc == 0 || rc == ERR_PERMISSION_DENIED) {
-        rc = write_exact(to, w, key, out, em);
+        rc = write_exact(to, w, key, buf_bytes(&mark), out, em);
     }
     cluster_free(found);
     return rc;

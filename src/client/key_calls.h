@@ -29,6 +29,9 @@ struct key_write {
     struct bytes key;
     struct bytes value;
     bool is_deletion;
+    /* If not NULL, a deletion also takes the key whose name is longer by this
+     * suffix, provided that we may read both. */
+    const char *mark_suffix;
     uint64_t ttl_s; /* 0 if the key does not expire */
     int64_t lease;  /* in place of ttl_s, an existing lease for the key, or 0 */
     /* If has_condition is set, we write only if the key was last changed at

@@ -175,6 +175,14 @@ class Export(WithFolder):
             self.assertIn("1 written", self.deploy({"run": b"1", **keys}).stdout)
             self.assertEqual(os.stat(self.path("run")).st_mode & 0o777, mode)
 
+    def test_file_that_replaces_a_deleted_executable_is_none(self):
+        self.deploy({"run": b"1", "run.raftexample-executable": b"", "run2": b"1"})
+        run("del", self.url, "/c/run", status=0)
+        self.assertEqual(list(stored(self.node)), [b"/c/run2"])
+        run("put", self.url, "/c/run", "2", status=0)
+        self.export()
+        self.assertEqual(read_tree(self.dir), {"run": (b"2", False), "run2": (b"1", False)})
+
     @unittest.skipUnless(hasattr(os, "setxattr"), "needs the ACLs of Linux")
     def test_acls_and_attributes(self):
         def acl(user):

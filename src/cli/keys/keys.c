@@ -13,6 +13,7 @@
 #include "src/base/text.h"
 #include "src/cli/commands.h"
 #include "src/cli/common/change_line.h"
+#include "src/cli/common/executable_mark.h"
 #include "src/cli/common/signals.h"
 #include "src/cli/common/key_prefix.h"
 #include "src/cli/common/key_text.h"
@@ -524,7 +525,7 @@ int put_run(const struct command_line *c, struct errmsg *em)
 
 static int delete_key(struct key_command *cmd, struct errmsg *em)
 {
-    struct key_write w = {.is_deletion = true};
+    struct key_write w = {.is_deletion = true, .mark_suffix = FOLDER_MARK};
     int rc = begin_write(cmd, &w, em);
 
     rc = rc < 0 ? rc : finish_write(cmd, &w, em);

@@ -7,6 +7,7 @@
 #define SRC_CLI_TRANSFER_FOLDER_NAMES_H
 
 #include "src/base/common.h"
+#include "src/cli/common/executable_mark.h"
 
 /* An export lists the files that it has made in this file. */
 #define FOLDER_LIST ".raftexample-files"
@@ -15,13 +16,8 @@
  * files wait in it, until the export moves them into place. */
 #define FOLDER_STAGE ".raftexample-new"
 
-/* A key has no mode. So an executable file has a second key without a value,
- * its "mark", whose name is that of the file with this ending. As an ordinary
- * key, the mark follows its file through exports, undos and backups. */
-#define FOLDER_MARK ".raftexample-executable"
-
-/* If `name` is a mark, return the name of its file. Otherwise the result is
- * empty. */
+/* If `name` is a mark (executable_mark.h), return the name of its file.
+ * Otherwise the result is empty. */
 struct bytes folder_name_marked(struct bytes name);
 
 /* Return whether `part`, one part of a path, belongs to git or to an export. We

@@ -4,7 +4,7 @@
  *
  * An export remembers what it has made in the file FOLDER_LIST. That list has
  * the prefix in its first line, with the position of the cluster's log after a
- * tab. Then it has a line for each name, including marks (folder_names.h):
+ * tab. Then it has a line for each name, including marks (executable_mark.h):
  *
  *   {"key":"/config/"}	8410127-52
  *   {"key":"db/"}

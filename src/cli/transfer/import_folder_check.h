@@ -2,8 +2,8 @@
  * `export --into` must be able to write the keys below --to as the same files.
  *
  * So we must also look at some keys that are not in the input, even without
- * --prune: marks of files that are no longer executable (folder_names.h), and
- * keys that need the name of a file as a folder, or the other way round. */
+ * --prune: marks of files that are no longer executable (executable_mark.h),
+ * and keys that need the name of a file as a folder, or the other way round. */
 
 #ifndef SRC_CLI_TRANSFER_IMPORT_FOLDER_CHECK_H
 #define SRC_CLI_TRANSFER_IMPORT_FOLDER_CHECK_H

@@ -65,8 +65,8 @@ MUST_CHECK int import_plan_check(const struct import_plan *p,
 /* Return the plan as bulk_parts_make takes it. It borrows from `p`. */
 struct bulk_plan import_plan_to_bulk(const struct import_plan *p);
 
-/* Return whether `k` only says that a file is executable (folder_names.h). In
- * the import of a file, a mark is a key like any other. */
+/* Return whether `k` only says that a file is executable (executable_mark.h).
+ * In the import of a file, a mark is a key like any other. */
 static inline bool import_key_is_mark(const struct import_plan *p,
                                       const struct bulk_key *k)
 {
