@@ -204,10 +204,10 @@ class Systemd(Guide):
             computer.add_settings(settings)
         self.type_on_all(start)
         self.you.type(variables)
-        for block in old_blocks("Bootstrap the cluster"):
+        for block in old_blocks("Begin the cluster"):
             self.you.type(block)
         if has_secret:
-            self.you.type(old_blocks("Give out login files")[0])
+            self.you.type(old_blocks("Give out logins")[0])
 
     def upgrade(self):
         may_restart, _, wait = blocks("upgrade.md", "Rolling restart")
