@@ -168,7 +168,7 @@ static bool read_end(const struct search *s, const struct run *end,
 
     if (rc < 0 && rc != ERR_NOT_FOUND) {
         doubt(s->out, &em);
-    } else if (rc < 0 ? !run_is_unwritten(s->all, end) : state.is_damaged) {
+    } else if (rc < 0 ? !run_is_unchanged(s->all, end) : state.is_damaged) {
         (void)errmsg_text(&em, 0, "files of %s are damaged or missing",
                           e->path);
         doubt(s->out, &em);

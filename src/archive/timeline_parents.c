@@ -487,14 +487,34 @@ static bool leaves_out_changes(const struct runs *all, const struct run *run)
     return false;
 }
 
-/* The result of a search for a change that a client has made. */
+/* Return whether a line in the file `f` is what we search for. */
+typedef bool line_test(const struct line *l, const struct archive_file *f);
+
+/* Only this shows that a cluster is in use. A change of users does not, because
+ * a cluster makes some by itself, as when it starts with another secret. People
+ * also add a login just to look at a trial. */
+static bool is_key_write(const struct line *l, const struct archive_file *)
+{
+    return line_is_change(l) && !l->is_expired;
+}
+
+static bool is_any_write(const struct line *l, const struct archive_file *f)
+{
+    if (line_is_change(l)) {
+        return is_key_write(l, f);
+    }
+    return l->sum != 0 && f->from.sum != 0;
+}
+
+/* The result of a search for such a line. */
 enum writes {
     WRITES_NONE,
     WRITES_UNKNOWN, /* we found none, but files are missing or unreadable */
     WRITES_FOUND,
 };
 
-static enum writes search_file(struct catalog *c, const struct run_file *file)
+static enum writes search_file(struct catalog *c, const struct run_file *file,
+                               line_test *is_write)
 {
     bool has_write = false;
     struct file_lines lines;
@@ -505,9 +525,7 @@ static enum writes search_file(struct catalog *c, const struct run_file *file)
     }
     file_lines_open(&lines, c->objstore, &file->f);
     while (!has_write && file_lines_next(&lines, &l)) {
-        bool changes_users = l.sum != 0 && file->f.from.sum != 0;
-
-        has_write = line_is_change(&l) ? !l.is_expired : changes_users;
+        has_write = is_write(&l, &file->f);
     }
     catalog_close_file(c, file->source, &lines);
     catalog_note_doubt(c, lines.rc, file->source->is_locked);
@@ -517,17 +535,17 @@ static enum writes search_file(struct catalog *c, const struct run_file *file)
     return lines.rc == ERR_EOF ? WRITES_NONE : WRITES_UNKNOWN;
 }
 
-/* Search `run` and the runs before its gaps for a change that a client has
- * made. We start with the newest file, because old files are more likely to be
- * in cold storage. */
-static enum writes search_history(struct catalog *c, const struct run *run)
+/* Search `run` and the runs before its gaps. We start with the newest file,
+ * because old files are more likely to be in cold storage. */
+static enum writes search_history(struct catalog *c, const struct run *run,
+                                  line_test *is_write)
 {
     bool is_whole = point_is_first(run->first) || legacy_is_whole(run);
 
     for (; run != nullptr; run = run->previous) {
         for (size_t i = run->files.n; i-- > 0;) {
             const struct run_file *file = &run->files.items[i];
-            enum writes writes = search_file(c, file);
+            enum writes writes = search_file(c, file, is_write);
 
             if (writes == WRITES_FOUND) {
                 return WRITES_FOUND;
@@ -543,7 +561,12 @@ static enum writes search_history(struct catalog *c, const struct run *run)
 
 bool run_is_unwritten(const struct runs *all, const struct run *run)
 {
-    return search_history(all->catalog, run) == WRITES_NONE;
+    return search_history(all->catalog, run, is_key_write) == WRITES_NONE;
+}
+
+bool run_is_unchanged(const struct runs *all, const struct run *run)
+{
+    return search_history(all->catalog, run, is_any_write) == WRITES_NONE;
 }
 
 /* --- all runs --- */
@@ -582,8 +605,8 @@ void runs_relate(struct runs *all)
         link_previous(all, run);
     }
     for (struct run *run = all->items; run < end; run++) {
-        run->may_be_trial = run->next == nullptr &&
-                            leaves_out_changes(all, run) &&
-                            search_history(all->catalog, run) != WRITES_FOUND;
+        run->may_be_trial =
+            run->next == nullptr && leaves_out_changes(all, run) &&
+            search_history(all->catalog, run, is_key_write) != WRITES_FOUND;
     }
 }

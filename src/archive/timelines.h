@@ -73,7 +73,7 @@ struct run {
     const struct run *next;     /* a run after a gap, or NULL */
     /* People often restore an earlier state just to look at it, which we call a
      * *trial*. This is set for the last run of a restored cluster if its parent
-     * has later changes, and we find no write of a client in its own files. */
+     * has later changes, and its own files show no client writing a key. */
     bool may_be_trial;
 
     /* The clock corrections to apply: times[0] to new-format files, and
@@ -198,9 +198,12 @@ const struct run *run_parent(const struct runs *all, const struct run *run);
  * users. Set `with_users` to return false in that case. */
 bool run_begins_at_origin(const struct run *run, bool with_users);
 
-/* Return whether we can prove that no client has written to `run`, or to the
- * runs before its gaps. This reads their files until it finds a write. */
+/* Return whether we can prove that no client has written a key in `run`, or in
+ * the runs before its gaps. This reads their files until it finds a write. */
 bool run_is_unwritten(const struct runs *all, const struct run *run);
+
+/* Like run_is_unwritten, but the users must not have changed either. */
+bool run_is_unchanged(const struct runs *all, const struct run *run);
 
 /* --- forgery_check.c --- */
 

@@ -303,7 +303,7 @@ static void check_trial(const struct reading *r, struct judge_state found)
     struct selection s = {FATE_PRESENT, is_of_record, parent};
     const struct place_file *last;
 
-    if (parent == NULL || last_write(found.record, found.i) != 0) {
+    if (parent == NULL || record_has_key_write(found.record, found.i)) {
         return;
     }
     last = place_reach(r->place, &s, r->at);

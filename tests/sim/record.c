@@ -178,6 +178,17 @@ void record_look(struct record *r, const struct raftnode *rn, int64_t second,
 
 /* --- looking up --- */
 
+bool record_has_key_write(const struct record *r, size_t i)
+{
+    for (; i > 0; i--) {
+        if (r->states[i].is_written &&
+            r->states[i].point.revision > r->states[i - 1].point.revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t record_find(const struct record *r, struct point p)
 {
     size_t first = 0;

@@ -60,6 +60,9 @@ void record_release(struct record *r);
 void record_look(struct record *r, const struct raftnode *rn, int64_t second,
                  bool is_written);
 
+/* Return whether a client has written a key up to the state `i`. */
+bool record_has_key_write(const struct record *r, size_t i);
+
 /* Return the index of the state with this point. */
 size_t record_find(const struct record *r, struct point p);
 

@@ -101,17 +101,13 @@ static bool seems_ended(const struct place *p, const struct place_file *f,
 }
 
 /* Return whether `f` is of a cluster of our family that has been silent for its
- * period. Our own descendants only count if no client has written to them, as
+ * period. Our own descendants only count if no client has written a key, as
  * far as the archive shows. */
 static bool is_left_over(const struct tenant *t, const struct place_file *f)
 {
     const struct record *of = f->record;
-    bool is_written = false;
 
-    for (size_t i = 1; i <= f->state; i++) {
-        is_written |= of->states[i].is_written;
-    }
-    if (is_written && record_descends(of, t->record)) {
+    if (record_has_key_write(of, f->state) && record_descends(of, t->record)) {
         return false;
     }
     return strcmp(record_original(of), record_original(t->record)) == 0 &&

@@ -373,6 +373,8 @@ TEST(test_a_child_expires_only_without_writes)
     struct process *trial = attempt(BANK, p, 1000, 1000);
     struct process *used = attempt(OTHER, p, 5000, 1000);
 
+    change_user(trial, 1010, AUTH_CLOSE);
+    finish(trial, 1011);
     put(used, 1010, "3");
     finish(used, 1011);
     finish(p, 2000);

@@ -86,7 +86,7 @@ TEST(test_members_wait_beside_a_drill_whose_urls_are_in_cold_storage)
 }
 
 /* Members must neither bring back a trial, nor take back a real restore. Until
- * the first write, nothing tells the two apart. */
+ * the first write of a key, nothing tells the two apart. */
 TEST(test_members_wait_until_an_earlier_state_has_had_a_write)
 {
     struct process *lost = found_at(SHOP, our_url, "good");
@@ -97,6 +97,10 @@ TEST(test_members_wait_until_an_earlier_state_has_had_a_write)
     finish(p, 100);
     expect_self_restore(NULL);
     assert_true(got.is_ambiguous);
+    change_user(p, 101, AUTH_USER_ADD);
+    change_user(p, 102, AUTH_CLOSE);
+    finish(p, 103);
+    expect_self_restore(NULL);
     put(p, 110, "in use");
     finish(p, 120);
     expect_self_restore("in use");
