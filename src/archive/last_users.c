@@ -4,6 +4,7 @@
 #include "src/archive/last_users.h"
 
 #include "src/archive/change_chain.h"
+#include "src/archive/related_clusters.h"
 #include "src/archive/timeline_choice.h"
 #include "src/backup/removed_logins.h"
 #include "src/base/alloc.h"
@@ -51,6 +52,11 @@ struct search {
     const struct run *run; /* has the requested moment */
     struct last_users *out;
 };
+
+static struct restored_run restored_of(const struct search *s)
+{
+    return (struct restored_run){s->all, s->run, s->q->new_name};
+}
 
 /* Record why we may have missed a removal. We keep the first reason. */
 static void doubt(struct last_users *u, const struct errmsg *why)
@@ -173,10 +179,16 @@ static bool read_end(const struct search *s, const struct run *end,
                           e->path);
         doubt(s->out, &em);
     }
-    if (rc == 0) {
-        kvstore_save_users(state.store, &e->users);
+    if (rc < 0) {
+        return false;
     }
-    return rc == 0;
+    const struct restored_run restored = restored_of(s);
+
+    if (!related_shares_secrets(&restored, end)) {
+        kvstore_forget_secret_record(state.store);
+    }
+    kvstore_save_users(state.store, &e->users);
+    return true;
 }
 
 static void add_end(const struct search *s, const struct run *end)
@@ -211,8 +223,11 @@ static bool is_later(const struct search *s, const struct run *end)
     if (end == s->run) {
         return !moment_is_last(&s->q->at);
     }
+    const struct restored_run restored = restored_of(s);
+
     return run_same_family(s->all, end, s->run) &&
-           !run_precedes(s->all, end, s->run);
+           !run_precedes(s->all, end, s->run) &&
+           !related_is_separate(&restored, end);
 }
 
 /* Return whether the file `f`, which we cannot decrypt or list, may go on from

@@ -9,7 +9,8 @@
  *         +--------- B
  *
  * B never had the logins that A added after they parted. So B has only removed
- * what it lacks of the last state that both share, or of its own states. */
+ * what it lacks of the last state that both share, or of its own states. If B
+ * is a staging cluster, it may not count at all (related_clusters.h). */
 
 #ifndef SRC_ARCHIVE_LAST_USERS_H
 #define SRC_ARCHIVE_LAST_USERS_H

@@ -73,6 +73,9 @@ struct archive_query {
     /* List all clusters, even if `dir` names one. archive_state.later then
      * includes the clusters that were restored from it. */
     bool lists_all;
+    /* For last_users_read: the --cluster-name of the cluster that the restore
+     * creates, or "" if it has none. NULL if we only know the old name. */
+    const char *new_name;
     void *arg;
     struct archive_own own;
     /* Set only for --if-empty restore, where members look for their own

@@ -520,6 +520,13 @@ static int record_secrets(struct users *u, const struct auth_change *c)
     return CHANGE_ADDS;
 }
 
+void kvstore_forget_secret_record(struct kvstore *s)
+{
+    if (s->state->users != nullptr) {
+        own_users(s)->secrets = (struct secret_record){};
+    }
+}
+
 /* --- turning authentication on and off --- */
 
 /* Turn authentication on. As in etcd, u->revision does not grow. The new

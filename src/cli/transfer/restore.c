@@ -333,6 +333,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
         return rc;
     }
     source_open(&s, c);
+    s.query.new_name = o->cluster_name == nullptr ? "" : o->cluster_name;
     s.scratch_dir = o->data_dir;
     rc = read_state(&s, o->client_tls.secret != nullptr, &removed, em);
     if (rc == 0 && s.backup.needs_auth) {

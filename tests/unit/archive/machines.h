@@ -129,10 +129,9 @@ static inline void put(struct process *p, int64_t second, const char *value)
     add_line(p, l, second);
 }
 
-static inline void change_user(struct process *p, int64_t second, uint64_t kind)
+static inline void change_users(struct process *p, int64_t second,
+                                struct auth_change c)
 {
-    struct auth_change c = {
-        .kind = kind, .name = text_bytes("anna"), .no_password = true};
     struct buf users = {0};
 
     assert_int_equal(kvstore_change_users(p->store, &c), 0);
@@ -144,6 +143,14 @@ static inline void change_user(struct process *p, int64_t second, uint64_t kind)
                            .sum = p->at.sum},
              second);
     buf_release(&users);
+}
+
+static inline void change_user(struct process *p, int64_t second, uint64_t kind)
+{
+    change_users(p, second,
+                 (struct auth_change){.kind = kind,
+                                      .name = text_bytes("anna"),
+                                      .no_password = true});
 }
 
 /* Write the lines so far to a file, and keep them for another one. */
