@@ -24,6 +24,10 @@ def prepare():
 
 @unittest.skipUnless(shutil.which("dig"), "needs dig")
 class Names(ServicesPage):
+    def setUp(self):
+        prepare()
+        super().setUp()
+
     def dig(self, *question):
         words = ["dig", "+short", "+tries=1", "+time=2", "-p", str(self.port), "@127.0.0.1", *question]
         return subprocess.run(words, capture_output=True, text=True, check=False).stdout.split()
