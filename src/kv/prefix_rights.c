@@ -121,17 +121,25 @@ static bool is_first_half(const struct role *role, const struct permission *p)
            (second->right == p->right || second->right == PERMISSION_BOTH);
 }
 
+const struct permission *prefix_rights_key_of(const struct role *role,
+                                              const struct permission *folder)
+{
+    if (!ends_in_slash(folder->key) || !is_range_of_prefix(folder)) {
+        return nullptr;
+    }
+    struct bytes key = {folder->key.data, folder->key.len - 1};
+
+    return prefix_rights_can_type(key) && !ends_in_slash(key)
+               ? permission_for(role, key, text_bytes(""))
+               : nullptr;
+}
+
 /* Return whether `p` is the half for the folder of a prefix such as /web. */
 static bool is_second_half(const struct role *role, const struct permission *p)
 {
-    if (!ends_in_slash(p->key) || !is_range_of_prefix(p)) {
-        return false;
-    }
-    const struct permission *first = permission_for(
-        role, (struct bytes){p->key.data, p->key.len - 1}, text_bytes(""));
+    const struct permission *first = prefix_rights_key_of(role, p);
 
-    return first != nullptr && first->right == p->right &&
-           is_first_half(role, first);
+    return first != nullptr && first->right == p->right;
 }
 
 void prefix_rights_each(const struct role *role, prefix_right_cb *cb, void *arg)

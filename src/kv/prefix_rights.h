@@ -29,6 +29,11 @@ typedef void prefix_right_cb(void *arg, const struct permission *p,
 void prefix_rights_each(const struct role *role, prefix_right_cb *cb,
                         void *arg);
 
+/* If `folder` is the permission for a folder such as /web/, return that of
+ * `role` for the key /web. Returns NULL if there is none. */
+const struct permission *prefix_rights_key_of(const struct role *role,
+                                              const struct permission *folder);
+
 /* Append to `out` the narrowest prefix that opens all keys of `p`. Returns
  * false if `p` is for another kind of range, or if it cannot be typed. */
 bool prefix_rights_nearest(const struct permission *p, struct buf *out);

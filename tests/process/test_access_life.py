@@ -169,10 +169,8 @@ class Life:
         name = self.some_user()
         rights = self.model.users[name].rights
         right = self.chance.choice(sorted(rights) or RIGHTS)
-        # The command refuses if the user lacks the right, or if --admin would still include it.
-        works = right in rights and (right == ADMIN or ADMIN not in rights)
-        self.command("user", "revoke", name, *right, status=0 if works else 1)
-        rights -= {right} if works else set()
+        self.command("user", "revoke", name, *right, status=0 if right in rights else 1)
+        rights.discard(right)
 
     def remove_file(self):
         name = self.some_user()

@@ -132,24 +132,41 @@ class UserRights(unittest.TestCase):
         self.command("user", "grant", "writer", "--read", "/w/")
         self.assertEqual(self.rights("writer"), "--write /w/")
 
-    def test_revocation_that_would_leave_the_access_is_refused(self):
-        self.command("user", "add", "wide", "--write", "/a/", "--write", "/a/b/", "--read", "/r/")
-        self.as_etcd_admin("role", "add", "readers")
-        self.as_etcd_admin("role", "grant-permission", "readers", "--prefix", "read", "/r/")
-        self.as_etcd_admin("user", "grant-role", "wide", "readers")
+    def test_revocation_of_a_right_that_was_not_granted_is_refused(self):
+        self.command("user", "add", "wide", "--write", "/a/", "--read", "/r", "--write", "/web")
         before = self.user("wide")
-        for flags, cause in (
-            ("--write /a/b/", "another right"),
-            ("--read /r/", "another right"),
-            ("--write /a/c/", "lacks a right"),
-            ("--read /a/", "lacks a right"),
-            ("--admin", "lacks a right"),
-        ):
+        for flags in ("--write /a/c/", "--read /a/", "--admin", "--write /web/", "--write /web/*", "--read /r/"):
             with self.subTest(flags):
                 said = self.command("user", "revoke", "wide", *flags.split(), status=1).stderr
-                self.assertIn(cause, said)
-                self.assertIn('--write /a/ --write /a/b/ --read /r/, the role "readers" with --read /r/', said)
+                self.assertIn("lacks a right", said)
+                self.assertIn("wide has: --write /a/ --read /r --write /web\n", said)
         self.assertEqual(self.user("wide"), before)
+
+    def test_each_right_can_be_revoked_by_itself(self):
+        for n, (kept, revoked, is_still_open) in enumerate(
+            (
+                ("--read /config/", "--read /config/shop/", True),
+                ("--read /config/shop/", "--read /config/", False),
+                ("--read /web", "--write /web/", False),
+                ("--write /web/", "--read /web", True),
+            )
+        ):
+            with self.subTest(kept=kept, revoked=revoked):
+                name = f"single{n}"
+                self.command("user", "add", name, *kept.split(), *revoked.split())
+                done = self.command("user", "revoke", name, *revoked.split())
+                self.assertIn(f"  now:    {kept}\n", done.stdout)
+                self.assertIn(f'  role "user:{name}":\n    {kept}\n  file', self.command("rights").stdout)
+                self.assertEqual("another right" in done.stderr, is_still_open)
+
+    def test_revocation_warns_of_a_role_that_opens_the_same_keys(self):
+        self.command("user", "add", "reader", "--read", "/r/")
+        self.as_etcd_admin("role", "add", "readers")
+        self.as_etcd_admin("role", "grant-permission", "readers", "--prefix", "read", "/r/")
+        self.as_etcd_admin("user", "grant-role", "reader", "readers")
+        done = self.command("user", "revoke", "reader", "--read", "/r/")
+        self.assertIn('  now:    the role "readers" with --read /r/\n', done.stdout)
+        self.assertIn("another right", done.stderr)
 
     def test_role_of_a_deleted_user_does_not_return(self):
         self.command("user", "add", "again", "--write", "/old/")

@@ -13,6 +13,7 @@
 #include "src/cli/cluster/user_members.h"
 #include "src/cli/cluster/user_rights.h"
 #include "src/cli/commands.h"
+#include "src/cli/terminal.h"
 #include "src/kv/prefix_rights.h"
 
 struct change {
@@ -90,14 +91,14 @@ static int remove_permission(const struct change *ch,
     return send_request(ch, "role/revoke", &body, em);
 }
 
-/* Return the permission of the user's own role for the keys of `p`, or NULL. */
-static const struct permission *held_for(const struct change *ch,
-                                         const struct permission *p)
+/* Return the permission of the own role in `r` for the keys of `p`, or NULL. */
+static const struct permission *permission_in(const struct user_rights *r,
+                                              const struct permission *p)
 {
     bool is_there;
-    size_t pos = role_find_permission(ch->held.own, p, &is_there);
+    size_t pos = role_find_permission(r->own, p, &is_there);
 
-    return is_there ? &ch->held.own->permissions[pos] : nullptr;
+    return is_there ? &r->own->permissions[pos] : nullptr;
 }
 
 /* --- granting --- */
@@ -110,7 +111,7 @@ static int grant(struct change *ch, struct errmsg *em)
 
     for (size_t i = 0; rc == 0 && i < named->n; i++) {
         struct permission p = named->permissions[i];
-        const struct permission *old = held_for(ch, &p);
+        const struct permission *old = permission_in(&ch->held, &p);
 
         /* etcd's call replaces the right for a range, but we only add. */
         if (old != nullptr && old->right != p.right) {
@@ -127,36 +128,40 @@ static int grant(struct change *ch, struct errmsg *em)
 
 /* --- revoking --- */
 
-/* Refuse to revoke a right, because it would change less than its author
- * thinks. `what` says why. */
-static int refuse(const struct change *ch, const char *what, struct errmsg *em)
+/* Copy the user's rights to *rest, except for those that the flags name.
+ * Returns false if that would split a right, which happens if the user has /web
+ * and the flags name only /web/. */
+static bool find_rest(const struct change *ch, struct user_rights *rest)
 {
-    AUTO_BUF line = {};
+    bool is_whole = true;
 
-    buf_printf(&line, "%s has:", ch->c->words[1]);
-    user_rights_put(&line, &ch->held);
-    (void)fprintf(stderr, "%s\n", buf_cstr(&line));
-    return errmsg_text(em, ERR_REFUSED, "nothing was revoked, because %s",
-                       what);
-}
-
-/* Copy the user's rights to *rest, except for those that the flags name. */
-static void find_rest(const struct change *ch, struct user_rights *rest)
-{
     *rest = (struct user_rights){
         .is_admin = ch->held.is_admin && !ch->named.is_admin,
         .roles = users_copy(ch->held.roles),
     };
     rest->own = role_by_name(rest->roles, ch->held.own->base.name, nullptr);
+    /* The key /web is sorted before the folder /web/. So if the flags name
+     * both, the key is gone when we come to the folder. */
     for (size_t i = 0; i < ch->named.own->n; i++) {
-        const struct permission *p = &ch->named.own->permissions[i];
+        struct permission p = ch->named.own->permissions[i];
         bool is_there;
-        size_t pos = role_find_permission(rest->own, p, &is_there);
+        size_t pos = role_find_permission(rest->own, &p, &is_there);
 
-        if (is_there && rest->own->permissions[pos].right == p->right) {
-            users_remove_permission(rest->roles, rest->own, pos);
+        if (!is_there || rest->own->permissions[pos].right != p.right) {
+            continue;
+        }
+        users_remove_permission(rest->roles, rest->own, pos);
+        const struct permission *key = prefix_rights_key_of(rest->own, &p);
+
+        if (key != nullptr && key->right == p.right) {
+            is_whole = false;
+        } else if (key != nullptr && key->right == PERMISSION_READ) {
+            /* --read /web shares this permission with --write /web/. */
+            p.right = PERMISSION_READ;
+            users_widen_role(rest->roles, rest->own, &p);
         }
     }
+    return is_whole;
 }
 
 /* Return whether the user has some part of each right in `list`. An interrupted
@@ -173,7 +178,8 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
         user_rights_init(&one, ch->c);
         prefix_rights_add(one.roles, one.own, list->items[i], right);
         for (size_t k = 0; k < one.own->n; k++) {
-            const struct permission *p = held_for(ch, &one.own->permissions[k]);
+            const struct permission *p =
+                permission_in(&ch->held, &one.own->permissions[k]);
 
             holds_part |= p != nullptr && p->right == right;
         }
@@ -182,44 +188,39 @@ static bool holds_each(const struct change *ch, const struct prefix_list *list,
     return holds_all;
 }
 
-static int check_revocation(const struct change *ch, struct errmsg *em)
+static int refuse_revocation(const struct change *ch, struct errmsg *em)
 {
-    struct user_rights rest;
-    bool keeps_access = false;
+    AUTO_BUF line = {};
 
-    if (!holds_each(ch, &ch->c->reads, PERMISSION_READ) ||
-        !holds_each(ch, &ch->c->writes, PERMISSION_BOTH) ||
-        (ch->named.is_admin && !ch->held.is_admin)) {
-        return refuse(
-            ch,
-            "the user lacks a right that you name: write each as in "
-            "the line above. For a role, use etcdctl user revoke-role",
-            em);
-    }
-    find_rest(ch, &rest);
-    for (size_t i = 0; i < ch->named.own->n; i++) {
-        keeps_access |=
-            user_rights_cover(&rest, &ch->named.own->permissions[i]);
-    }
-    user_rights_release(&rest);
-    return keeps_access
-               ? refuse(ch,
-                        "another right in the line above opens the same keys: "
-                        "revoke that one, too",
-                        em)
-               : 0;
+    buf_printf(&line, "%s has:", ch->c->words[1]);
+    user_rights_put(&line, &ch->held);
+    (void)fprintf(stderr, "%s\n", buf_cstr(&line));
+    return errmsg_text(em, ERR_REFUSED,
+                       "nothing was revoked, because the user lacks a right "
+                       "that you name: write each as in the line above. For a "
+                       "role, use etcdctl user revoke-role");
 }
 
 static int revoke_rights(struct change *ch, struct errmsg *em)
 {
-    const struct role *named = ch->named.own;
-    int rc = check_revocation(ch, em);
+    const struct role *held = ch->held.own;
+    AUTO(user_rights_release) struct user_rights rest = {};
+    int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < named->n; i++) {
-        const struct permission *p = held_for(ch, &named->permissions[i]);
+    if (!find_rest(ch, &rest) ||
+        !holds_each(ch, &ch->c->reads, PERMISSION_READ) ||
+        !holds_each(ch, &ch->c->writes, PERMISSION_BOTH) ||
+        (ch->named.is_admin && !ch->held.is_admin)) {
+        return refuse_revocation(ch, em);
+    }
+    for (size_t i = 0; rc == 0 && i < held->n; i++) {
+        const struct permission *p = &held->permissions[i];
+        const struct permission *left = permission_in(&rest, p);
 
-        if (p != nullptr && p->right == named->permissions[i].right) {
+        if (left == nullptr) {
             rc = remove_permission(ch, p, em);
+        } else if (left->right != p->right) {
+            rc = add_permission(ch, left, em); /* this replaces `p` */
         }
     }
     /* This comes last, because we may be logged in as this very user. */
@@ -253,6 +254,23 @@ static int check_arguments(const struct command_line *c, bool adds,
     return user_rights_check_flags(c, adds, em);
 }
 
+/* A revocation can change less than its author thinks. */
+static void warn_of_remaining_access(const struct change *ch,
+                                     const struct user_rights *rest)
+{
+    bool keeps_access = false;
+
+    for (size_t i = 0; i < ch->named.own->n; i++) {
+        keeps_access |= user_rights_cover(rest, &ch->named.own->permissions[i]);
+    }
+    if (keeps_access) {
+        log_warn(&command_logger,
+                 "another right of %s still opens keys that you have named: "
+                 "to close them, revoke that one, too",
+                 ch->c->words[1]);
+    }
+}
+
 static void report(const struct change *ch, bool adds)
 {
     AUTO(user_rights_release) struct user_rights after = {};
@@ -267,12 +285,15 @@ static void report(const struct change *ch, bool adds)
                              &ch->named.own->permissions[i]);
         }
     } else {
-        find_rest(ch, &after);
+        (void)find_rest(ch, &after);
     }
     (void)printf("the rights of %s, and so of all its credentials:\n",
                  ch->c->words[1]);
     print_rights("  before:", &ch->held);
     print_rights("  now:   ", &after);
+    if (!adds) {
+        warn_of_remaining_access(ch, &after);
+    }
 }
 
 static int run_change(const struct command_line *c, bool adds,
