@@ -314,7 +314,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }}: a login file expires soon, or has just expired"
-          description: "Programs with that file are refused from then on. raftexample status shows an administrator whose it is. Replace it with raftexample user add NAME, and then end it with raftexample user remove NAME --file ID."
+          description: "Programs with that file are refused from then on. raftexample status shows an administrator whose it is, and the commands that replace it."
 
       # It takes time to hand out new credentials, but the old secret works until the change is finished.
       - alert: RaftexampleTwoSecrets

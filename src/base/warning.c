@@ -104,9 +104,8 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_LOGIN_EXPIRES] = {
         .code = "login_expires",
-        .remedy = "find it with raftexample rights. Replace it with "
-                  "raftexample user add NAME, and then end it with "
-                  "raftexample user remove NAME --file ID",
+        .remedy = "run raftexample status as an administrator, to see whose it "
+                  "is and the commands that replace it",
     },
     [WARNING_MEMBER_DISCONNECTED] = {
         .code = "member_disconnected",

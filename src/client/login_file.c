@@ -3,12 +3,14 @@
 #include "src/client/login_file.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <uv.h>
 
 #include "src/base/bounds.h"
 #include "src/base/text.h"
+#include "src/modules/tls/secret.h"
 #include "src/net/addr.h"
 #include "src/os/time_text.h"
 #include "src/server/redact_secrets.h"
@@ -36,7 +38,7 @@ static int add_url(struct login_file *f, struct bytes url, size_t number,
     return 0;
 }
 
-static int read_urls(struct login_file *f, struct bytes text, struct errmsg *em)
+static int read_head(struct login_file *f, struct bytes text, struct errmsg *em)
 {
     int rc = 0;
 
@@ -46,6 +48,12 @@ static int read_urls(struct login_file *f, struct bytes text, struct errmsg *em)
         if (text_starts_with(line, LOGIN_FILE_URL)) {
             (void)text_cut(&line, ':');
             rc = add_url(f, text_trim(text_cut(&line, '\r')), number, em);
+        } else if (text_starts_with(line, LOGIN_FILE_CLUSTER)) {
+            uint64_t id;
+
+            (void)text_cut(&line, ':');
+            f->cluster_id =
+                text_get_hex(text_trim(text_cut(&line, '\r')), &id) ? id : 0;
         }
     }
     (void)buf_cstr(&f->urls);
@@ -75,7 +83,7 @@ int login_file_parse(const char *path, struct bytes text,
                            "has written",
                            path, missing);
     }
-    return read_urls(out, text, em);
+    return read_head(out, text, em);
 }
 
 int login_file_read(const char *path, struct login_file *out, struct errmsg *em)
@@ -119,21 +127,54 @@ static bool has_expired(const struct login_file *f)
     return (uint64_t)time(nullptr) >= f->pem.end_s;
 }
 
-static int advise(const struct login_file *f, struct errmsg *em)
+static uint64_t issued_s_of(const struct login_file *f)
 {
-    return errmsg_add_advice(em, ERR_AUTH_FAILED,
-                             ": ask an administrator for a new file from "
-                             "raftexample user add %.*s",
-                             (int)f->pem.holder.len,
-                             (const char *)f->pem.holder.data);
+    return min_u64(f->pem.begin_s + LOGIN_FILE_MARGIN_S, f->pem.end_s);
 }
 
 uint64_t login_file_last_third_s(const struct login_file *f)
 {
-    uint64_t issued_s =
-        min_u64(f->pem.begin_s + LOGIN_FILE_MARGIN_S, f->pem.end_s);
+    return f->pem.end_s - (f->pem.end_s - issued_s_of(f)) / 3;
+}
 
-    return f->pem.end_s - (f->pem.end_s - issued_s) / 3;
+void login_file_put_lifetime(struct buf *b, uint64_t lifetime_s)
+{
+    static const struct {
+        unsigned seconds;
+        char letter;
+    } units[] = {{24 * 60 * 60, 'd'}, {60 * 60, 'h'}, {60, 'm'}, {1, 's'}};
+    size_t i = 0;
+
+    if (lifetime_s == 0) {
+        return;
+    }
+    while (lifetime_s % units[i].seconds != 0) {
+        i++;
+    }
+    buf_printf(b, " --for %" PRIu64 "%c", lifetime_s / units[i].seconds,
+               units[i].letter);
+}
+
+/* Append `text` to the message, and then the arguments with which `user add`
+ * issues a file like `f`. */
+static int add_arguments(const struct login_file *f, const char *text,
+                         struct errmsg *em)
+{
+    AUTO_BUF flag = {};
+
+    if (f->pem.end_s != SECRET_END_S) {
+        login_file_put_lifetime(&flag, f->pem.end_s - issued_s_of(f));
+    }
+    return errmsg_add_advice(em, ERR_AUTH_FAILED, "%s %.*s%s", text,
+                             (int)f->pem.holder.len,
+                             (const char *)f->pem.holder.data, buf_cstr(&flag));
+}
+
+static int advise(const struct login_file *f, struct errmsg *em)
+{
+    return add_arguments(
+        f, ": ask an administrator for a new file from raftexample user add",
+        em);
 }
 
 void login_file_explain_end(const struct login_file *f, struct errmsg *em)
@@ -168,6 +209,9 @@ void login_file_explain_failure(const struct login_file *f, const char *url,
                           "the secret of this one has been replaced",
                           url, f->path);
         (void)advise(f, em);
+    } else if (rc == ERR_TLS_BAD_CERT && em != nullptr &&
+               text_ends_in(em->text, SECRET_NEW_LOGIN_ADVICE)) {
+        (void)add_arguments(f, "", em);
     } else if (is_cut && has_expired(f)) {
         (void)report_expiry(f, em);
     }

@@ -2,6 +2,7 @@
  * user. `raftexample user add` writes it:
  *
  *   # a comment
+ *   cluster: 2ee3a1b07c4d5f68      its id; files of release 0.9 lack this line
  *   url: https://db1:12380
  *   url: https://db2:12380
  *   -----BEGIN PRIVATE KEY-----    the user's key
@@ -17,15 +18,17 @@
 #include "src/base/err.h"
 #include "src/modules/tls/pem_text.h"
 
-#define LOGIN_FILE_URL "url:"
+#define LOGIN_FILE_CLUSTER "cluster:"
+#define LOGIN_FILE_URL     "url:"
 
 /* A certificate begins this long before it is issued, as clocks may be behind.
  */
 #define LOGIN_FILE_MARGIN_S (UINT64_C(24) * 60 * 60)
 
 struct login_file {
-    const char *path; /* borrowed */
-    struct buf urls;  /* a C string, with commas between the URLs */
+    const char *path;    /* borrowed */
+    struct buf urls;     /* a C string, with commas between the URLs */
+    uint64_t cluster_id; /* 0 if the file does not say */
     struct pem_summary pem;
 };
 
@@ -42,6 +45,11 @@ void login_file_release(struct login_file *f);
 
 /* Return the Unix time at which the last third of the login's life begins. */
 uint64_t login_file_last_third_s(const struct login_file *f);
+
+/* Append the flag of `user add` for a file with this lifetime, such as
+ * " --for 7d". Appends nothing for 0, which means that the file has no end. All
+ * advice to replace a file needs this, or a guest would get access for ever. */
+void login_file_put_lifetime(struct buf *b, uint64_t lifetime_s);
 
 /* Put into `em` that the login will expire, and what to do. */
 void login_file_explain_end(const struct login_file *f, struct errmsg *em);

@@ -6,7 +6,6 @@ order, but each kind of step is in every run.
 
 import contextlib
 import copy
-import os
 import random
 import re
 import shutil
@@ -245,9 +244,6 @@ class Life:
     def change_secret(self):
         next(self.secret_steps)
         self.settle()
-        for name in ("ca.pem", "browser-ca.pem"):
-            with contextlib.suppress(FileNotFoundError):
-                os.remove(os.path.join(self.c.dir, name))
 
     # --- accidents ---
 

@@ -12,6 +12,7 @@ from tests.lib.python.clock import TimedCluster
 from tests.lib.python.cluster import Cluster
 from tests.lib.python.commands import client_url, environment, run
 from tests.lib.python.keys import encoded
+from tests.lib.python.ports import free_port
 from tests.lib.python.processes import Process
 from tests.lib.python.raw_http import Closed, http, request_bytes
 from tests.lib.python.replacing import ReplacingCluster, careless_connection
@@ -96,14 +97,18 @@ class Expiry(Case):
         self.set_day(59)
         self.assertEqual((put(), service.said("expires"), "login" in self.warnings()), ("", [], False))
         self.set_day(61)
-        self.assertRegex(put(), r"the login file \S+ expires at .* raftexample user add web\n$")
+        self.assertRegex(put(), r"the login file \S+ expires at .* raftexample user add web --for 90d\n$")
         self.c.hurry_until(lambda: service.said("expires at"), "the running command to warn")
         with open(login) as f:
             file_id = re.search(r"the id (\w+)", f.readline())[1]
-        self.assertIn(f"(file {file_id} of web)", self.warnings())
+        self.assertRegex(
+            self.warnings(),
+            rf"\(file {file_id} of web\): .* raftexample user add web --for 90d, "
+            f".* raftexample user remove web --file {file_id}",
+        )
         # Only an administrator learns the name.
         self.assertIn("a login file expires at", self.warnings(login=login))
-        self.assertNotIn("of web", self.warnings(login=login))
+        self.assertNotIn("web", self.warnings(login=login))
         self.command("user", "remove", "web", "--file", file_id)
         self.assertNotIn("login", self.warnings())
 
@@ -182,10 +187,28 @@ class NewSecret(Case):
         self.assertIn("two secrets", self.warnings())
         self.c.hurry_until(lambda: "trusts other secrets" in self.warnings(), "the warning")
 
-        # The operator has forgotten a client, and goes back a step.
+        # The operator puts the old secret back.
         self.c.install(self.c.secret, old, at=self.c.listed[:2])
         self.c.hurry_until(lambda: status_at(missed, login) == 404, "the login to work again")
         self.assertEqual(status_at(missed, headers=password), 404)
+
+    def test_forgotten_client_gets_the_new_file_that_its_error_asks_for(self):
+        self.start(1)
+        self.add("billing", "--write", "/b/", "--for", "36h")
+        self.add_password("leaver", "--admin")
+        advice = "user add billing --for 36h"
+        old, new = self.c.secret, self.c.new_secret()
+        self.c.install(old, new)
+        for lines in (new, old), (new,):
+            self.c.install(*lines)
+            said = self.command("put", "/b/a", "1", login="billing.pem", status=1).stderr
+            self.assertIn(f"raftexample {advice}\n", said)
+        self.c.hurry_until(lambda: "secret_dropped" in self.command("rights", "--json").stdout, "the record")
+
+        self.command("user", "remove", "leaver")
+        self.assertIn("replaced browser-ca.pem", self.command("user", "add", "zed", "--admin", "--password").stdout)
+        self.assertIn("replaced billing.pem", self.command(*advice.split()).stdout)
+        self.command("put", "/b/a", "1", login="billing.pem")
 
     def test_passwords_end_if_the_secret_changes_while_all_nodes_are_down(self):
         self.start(1)
@@ -220,6 +243,32 @@ class OldCredentials(Case):
                 self.c.wait_ready()
                 self.assertEqual(status_at(self.node, login), status)
                 self.node.wipe()
+
+    def test_restore_with_another_secret_replaces_files_only_at_the_old_address(self):
+        """At another address, it may be a staging cluster, and the files may still be in use."""
+        self.start(1)
+        self.add("shop", "--write", "/shop/")
+        self.add_password("anna", "--admin")
+        self.command("backup", "nightly")
+        self.node.wipe()
+        secret = self.c.secret = self.c.new_secret()
+        self.c.tls, self.c.node_tls = (secret.context(secret.issue(kind)) for kind in ("root", "node"))
+        self.c.write(self.node.name, [secret])
+        real_port, self.node.port = self.node.port, free_port()
+        self.restore("nightly", "--old-logins")
+        self.node.start()
+        self.c.wait_ready()
+        self.c.hurry_until(lambda: "secret_dropped" in self.command("rights", "--json").stdout, "the record")
+        for words in (["shop"], ["anna", "--password"], ["new", "--admin"]):
+            self.assertIn("already exists", self.command("user", "add", *words, status=1).stderr)
+
+        self.node.stop()
+        self.node.port = real_port
+        self.node.start()
+        self.c.wait_ready()
+        self.add("shop")
+        self.add_password("anna")
+        self.command("put", "/shop/a", "1", login="shop.pem")
 
     def test_forgotten_password_does_not_come_alive(self):
         self.start(1, start=False)

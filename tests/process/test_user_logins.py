@@ -552,7 +552,7 @@ class OwnCluster(Case):
         self.assertIn(": expired ", self.command("rights"))
         self.assertRegex(
             self.command("get", "/a", env={"RAFTEXAMPLE_LOGIN": "short.pem", **self.c.clock_env()}, status=1),
-            "short.pem expired at .*raftexample user add short",
+            "short.pem expired at .*raftexample user add short --for 3h",
         )
         self.add("short")
         self.assertNotIn("a login file expire", self.command("status"))

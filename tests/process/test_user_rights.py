@@ -65,8 +65,14 @@ class UserRights(unittest.TestCase):
 
     def test_short_login_of_an_administrator_promotes_no_file(self):
         self.command("user", "add", "shop", "--write", "/shop/")
-        self.command("user", "add", "shop", "--admin", "--for", "1h", status=1)
-        self.command("rights", login="shop.pem", status=1)
+        self.command("user", "add", "shop-2", "--write", "/shop/")
+        said = self.command("user", "add", "shop", "--admin", "--for", "1h", status=1).stderr
+        choices = re.findall(r"(?m)^  (raftexample .*)", said)
+        self.assertEqual(choices[0], "raftexample user add shop-3 --for 1h --admin")
+        for choice in choices:
+            self.type(choice)
+        self.assertEqual([self.rights(name) for name in ("shop", "shop-2")], ["--write /shop/"] * 2)
+        self.command("rights", login="shop-3.pem")
 
     def test_cluster_itself_refuses_other_rights(self):
         """A command of 0.9 does not look first."""
@@ -99,15 +105,23 @@ class UserRights(unittest.TestCase):
     def test_file_of_another_cluster_with_the_same_secret_is_kept(self):
         self.command("user", "add", "kept", "--read", "/k/")
         path = Path(self.c.dir, "kept.pem")
-        path.write_text(text := re.sub(r"(?m)^url: .*", "url: https://127.0.0.1:1", path.read_text()))
+        text = re.sub(r"(?m)^url: .*", "url: https://127.0.0.1:1", path.read_text())
+        path.write_text(text := re.sub(r"(?m)^cluster: .*", "cluster: 1234", text))
         self.assertIn("none of this cluster's URLs", self.command("user", "add", "kept", status=1).stderr)
         self.assertEqual((path.read_text(), len(self.user("kept")["files"])), (text, 1))
+
+    def test_file_from_before_a_move_is_replaced(self):
+        self.command("user", "add", "moved", "--read", "/m/")
+        path = Path(self.c.dir, "moved.pem")
+        path.write_text(re.sub(r"(?m)^url: .*", "url: https://127.0.0.1:1", path.read_text()))
+        self.assertIn("replaced moved.pem", self.command("user", "add", "moved").stdout)
 
     def test_old_files_are_not_ended_in_favour_of_an_expired_one(self):
         self.command("user", "add", "svc", "--read", "/s/")
         self.command("user", "add", "svc", "--for", "1s")
         wait_for(lambda: self.user("svc")["files"][1]["state"] == "expired", "the end of the file")
-        self.assertIn("the newest file has ended", self.command("user", "remove", "svc", "--old", status=1).stderr)
+        said = self.command("user", "remove", "svc", "--old", status=1).stderr
+        self.assertRegex(said, "the newest file has ended.* raftexample user add svc --for 1s first")
         self.assertEqual([f["state"] for f in self.user("svc")["files"]], ["valid", "expired"])
 
     # --- user grant and user revoke ---

@@ -63,6 +63,8 @@ class Logins(Releases):
     def test_logins_during_an_upgrade(self):
         c = self.c
         token = self.first.call("auth/authenticate", name="anna", password=self.password)["token"]
+        for words in (("rights", "--json"), ("user", "remove", "shop", "--file", "0" * 12)):
+            self.assertIn("needs release 0.10", self.command(BINARY, self.first, *words).stderr)
         for node in c.nodes:
             for release in ("old", "new"):
                 self.add_login(OLD, self.first, f"{release}-{node.name}")
@@ -104,10 +106,14 @@ class Logins(Releases):
         c.pass_time(self.end_of("guest.pem") - c.now() - 3600, step_ms=1000 * DAY_S)
         c.wait_ready()
         c.hurry_until(lambda: self.statuses(login="guest.pem") == {200}, "the login to work in its last hour")
+        self.assertIn("raftexample user add guest --for 7d,", self.command(BINARY, self.first, "status").stdout)
         c.pass_time(3600, step_ms=3600_000)
         c.wait_ready()
         wait_for(lambda: self.statuses(login="guest.pem") == {401}, "the end of the login")
         self.assertEqual(self.statuses(login="shop.pem"), {200})
+        self.remove(BINARY, self.first, "shop")
+        refused = self.command(BINARY, self.first, "get", "/shop/a", login="shop.pem")
+        self.assertIn("raftexample user add shop --for 365d\n", refused.stderr)
 
     def install_secret(self, *secrets):
         """Give the nodes and ourselves these secrets, of which the first signs."""

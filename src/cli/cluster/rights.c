@@ -9,12 +9,13 @@
 #include "src/base/alloc.h"
 #include "src/base/json_field.h"
 #include "src/base/text.h"
-#include "src/cli/command_line.h"
+#include "src/cli/cluster/user_calls.h"
 #include "src/cli/commands.h"
 #include "src/client/cluster_calls.h"
 #include "src/modules/tls/secret.h"
 #include "src/modules/tls/tls.h"
 #include "src/net/access_gate.h"
+#include "src/os/time_text.h"
 
 /* `status` names this many expiring files. */
 #define NAMED_MAX 10
@@ -57,6 +58,12 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     AUTO(http_answer_release) struct http_answer a = {};
     int rc = get_list(&c->to, c->json, &a, em);
 
+    if (rc == ERR_NOT_FOUND && c->json) {
+        return errmsg_text(em, rc,
+                           "%s: --json needs release 0.10: leave it out, or "
+                           "upgrade the member",
+                           c->to.url);
+    }
     if (rc == 0) {
         (void)fwrite(a.body.data, 1, a.body.len, stdout);
     }
@@ -66,15 +73,45 @@ int rights_run(const struct command_line *c, struct errmsg *em)
     return rc;
 }
 
-static void put_file(struct buf *out, struct bytes user, struct bytes file)
+static bool read_time(struct bytes file, const char *field, int64_t *out)
+{
+    AUTO_BUF text = {};
+
+    return json_field_string(file, field, &text) &&
+           time_text_parse(buf_bytes(&text), 0, out);
+}
+
+/* Returns 0 if the file has no end. */
+static uint64_t lifetime_s_of(struct bytes file)
+{
+    int64_t issued;
+    int64_t end;
+
+    return read_time(file, "issued", &issued) &&
+                   read_time(file, "expires", &end)
+               ? (uint64_t)(end - issued)
+               : 0;
+}
+
+static void put_file(const struct command_line *c, struct bytes user,
+                     struct bytes file, struct buf *names, struct buf *remedy)
 {
     AUTO_FREE char *name = json_field_text(user, "name");
     AUTO_FREE char *id = json_field_text(file, "id");
 
-    buf_printf(out, "file %s of %s", id, name);
+    buf_printf(names, "file %s of %s", id, name);
+    buf_append_str(remedy, remedy->len == 0 ? "" : "; ");
+    buf_append_str(remedy, "issue a new file with");
+    user_put_command(remedy, c, "add", name);
+    login_file_put_lifetime(remedy, lifetime_s_of(file));
+    buf_append_str(remedy, ", hand it over, and end the old one with");
+    user_put_command(remedy, c, "remove", name);
+    buf_printf(remedy, " --file %s", id);
 }
 
-void rights_put_expiring(const struct endpoint *to, struct buf *out)
+void rights_put_expiring(const struct command_line *c,
+                         const struct endpoint *to, struct buf *names,
+                         struct buf *remedy)
 {
     AUTO(http_answer_release) struct http_answer a = {};
     struct errmsg em;
@@ -92,15 +129,15 @@ void rights_put_expiring(const struct endpoint *to, struct buf *out)
         while (json_field_take_item(&files, &file)) {
             if (json_field_is_true(file, "needs_attention") &&
                 ++n <= NAMED_MAX) {
-                buf_append_str(out, n == 1 ? " (" : ", ");
-                put_file(out, user, file);
+                buf_append_str(names, n == 1 ? " (" : ", ");
+                put_file(c, user, file, names, remedy);
             }
         }
     }
     if (n > NAMED_MAX) {
-        buf_printf(out, ", and %zu more", n - NAMED_MAX);
+        buf_printf(names, ", and %zu more", n - NAMED_MAX);
     }
-    buf_append_str(out, n > 0 ? ")" : "");
+    buf_append_str(names, n > 0 ? ")" : "");
 }
 
 static bool has_text(struct bytes object, const char *field, const char *text)
@@ -122,10 +159,24 @@ static void summarize_logins(struct bytes user, struct user_logins *out)
                         has_text(password, "state", "users_disabled");
     while (json_field_take_item(&files, &file)) {
         out->is_newest_valid = has_text(file, "state", "valid");
+        out->newest_lifetime_s = lifetime_s_of(file);
         out->n_files++;
         out->n_valid += out->is_newest_valid;
         out->n_without_end += text_is(json_field(file, "expires"), "null");
     }
+}
+
+static struct secret_set read_secrets(struct bytes names)
+{
+    struct secret_set set = {};
+    struct bytes item;
+
+    while (json_field_take_item(&names, &item)) {
+        AUTO_FREE char *name = json_value_text(item);
+
+        (void)secret_set_add(&set, secret_id_of_name(text_bytes(name)));
+    }
+    return set;
 }
 
 int rights_read_logins(const struct endpoint *to, const char *name,
@@ -133,11 +184,12 @@ int rights_read_logins(const struct endpoint *to, const char *name,
 {
     AUTO(http_answer_release) struct http_answer a = {};
     int rc = get_list(to, true, &a, em);
-    struct bytes users =
-        rc == 0 ? json_field(buf_bytes(&a.body), "users") : (struct bytes){};
+    struct bytes list = rc == 0 ? buf_bytes(&a.body) : (struct bytes){};
+    struct bytes users = json_field(list, "users");
     struct bytes user;
 
-    *out = (struct user_logins){};
+    *out = (struct user_logins){
+        .dropped = read_secrets(json_field(list, "dropped_secrets"))};
     while (json_field_take_item(&users, &user)) {
         if (has_text(user, "name", name)) {
             summarize_logins(user, out);

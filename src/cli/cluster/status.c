@@ -251,25 +251,32 @@ static void put_json(struct buf *b, struct report *r)
     buf_append_str(b, "}\n");
 }
 
-/* The warnings of members are public, so they name no users. */
-static void name_expiring_logins(struct report *r)
+/* The warnings of members are public, so they name no users. A warning has no
+ * remedy while the cluster cannot write, and we add none then. */
+static void name_expiring_logins(const struct command_line *c, struct report *r)
 {
     for (size_t i = 0; i < r->v.n_warnings; i++) {
         struct diagnosis_warning *w = &r->v.warnings[i];
+        AUTO_BUF commands = {};
 
         if (strcmp(w->code, warning_kind_of(WARNING_LOGIN_EXPIRES)->code) ==
             0) {
-            rights_put_expiring(&r->asked, &w->text);
+            rights_put_expiring(c, &r->asked, &w->text, &commands);
+        }
+        if (commands.len > 0 && w->remedy.len > 0) {
+            buf_reset(&w->remedy);
+            buf_append(&w->remedy, commands.data, commands.len);
         }
     }
 }
 
-static int print_report(struct report *r, bool is_json, struct errmsg *em)
+static int print_report(const struct command_line *c, struct report *r,
+                        struct errmsg *em)
 {
     AUTO_BUF b = {};
 
-    name_expiring_logins(r);
-    if (is_json) {
+    name_expiring_logins(c, r);
+    if (c->json) {
         put_json(&b, r);
     } else {
         put_text(&b, r);
@@ -358,7 +365,7 @@ int status_run(const struct command_line *c, struct errmsg *em)
         }
     } while (c->wait && may_change(rc) &&
              await_again(&w, awaits_init(&r) ? rc : ERR_PENDING, em));
-    if (r.has_survey && print_report(&r, c->json, &last) < 0 && rc == 0) {
+    if (r.has_survey && print_report(c, &r, &last) < 0 && rc == 0) {
         rc = errmsg_text(em, ERR_REFUSED, "%s", last.text);
     } else if (rc == 0 && id != 0 && !c->json) {
         (void)printf("\nMember %s may be restarted now.\n",

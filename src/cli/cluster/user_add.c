@@ -169,39 +169,65 @@ static void put_add(struct buf *b, const struct adding *a, const char *name)
     buf_append_str(b, "\n ");
     user_put_command(b, a->c, "add", name);
     buf_append_str(b, a->c->password ? " --password" : "");
-    if (a->c->lifetime_s != 0) {
-        buf_printf(b, " --for %" PRIu64 "s", a->c->lifetime_s);
+    login_file_put_lifetime(b, a->c->lifetime_s);
+}
+
+/* Return a name such as "shop-2" that no user has. The caller must free it. */
+static char *find_free_name(const struct adding *a)
+{
+    for (unsigned n = 2;; n++) {
+        AUTO_FREE char *suffix = xasprintf("-%u", n);
+        char *name = xasprintf("%.*s%s", SECRET_NAME_MAX - (int)strlen(suffix),
+                               a->name, suffix);
+        struct user_logins logins;
+        struct errmsg em;
+
+        if (rights_read_logins(&a->c->to, name, &logins, &em) < 0 ||
+            !logins.exists) {
+            return name;
+        }
+        xfree(name);
     }
 }
 
-/* Print what the user may have meant by rights that differ from `held`. */
+/* Append the choices that change the rights `held`. */
+static void put_changes(struct buf *b, const struct adding *a,
+                        const struct user_rights *held,
+                        const struct user_rights *none)
+{
+    AUTO_BUF grant = {};
+    AUTO_BUF revoke = {};
+
+    put_change(&grant, a, "grant", &a->named, none);
+    put_change(&revoke, a, "revoke", held, &a->named);
+    buf_printf(b, "\nto add your rights to these:%s", buf_cstr(&grant));
+    if (revoke.len > 0 && !a->named.is_admin) {
+        buf_printf(b, "\nto leave it only your rights:%s%s", buf_cstr(&revoke),
+                   buf_cstr(&grant));
+    }
+}
+
+/* Print what the user may have meant by rights that differ from `held`. A right
+ * never expires, so we offer no grant to somebody who has typed --for. */
 static void print_choices(const struct adding *a,
                           const struct user_rights *held)
 {
-    AUTO_FREE char *other_name =
-        xasprintf("%.*s-2", SECRET_NAME_MAX - 2, a->name);
-    struct user_rights none;
-    AUTO_BUF grant = {};
-    AUTO_BUF revoke = {};
+    AUTO_FREE char *other_name = find_free_name(a);
+    AUTO(user_rights_release) struct user_rights none = {};
     AUTO_BUF b = {};
 
     user_rights_init(&none, a->c);
-    put_change(&grant, a, "grant", &a->named, &none);
-    put_change(&revoke, a, "revoke", held, &a->named);
     buf_printf(&b, "%s has:", a->name);
     user_rights_put(&b, held);
-    buf_printf(&b, "\nto add your rights to these:%s", buf_cstr(&grant));
-    if (revoke.len > 0 && !a->named.is_admin) {
-        buf_printf(&b, "\nto leave it only your rights:%s%s", buf_cstr(&revoke),
-                   buf_cstr(&grant));
+    if (a->c->lifetime_s == 0) {
+        put_changes(&b, a, held, &none);
     }
-    buf_append_str(&b, "\nfor new credentials with the rights that it has:");
-    put_add(&b, a, a->name);
     buf_append_str(&b, "\nfor a separate user with your rights:");
     put_add(&b, a, other_name);
     user_rights_put_flags(&b, &a->named, &none);
+    buf_append_str(&b, "\nfor new credentials with the rights that it has:");
+    put_add(&b, a, a->name);
     (void)fprintf(stderr, "%s\n", buf_cstr(&b));
-    user_rights_release(&none);
 }
 
 /* The cluster refuses other rights, too, but cannot offer the choices. */
@@ -239,17 +265,33 @@ static int check_rights(const struct adding *a, struct errmsg *em)
 
 #define FILE_MAX MiB
 
-/* Return whether a file has the CA of some line of `s`. */
+/* Return whether a file has the CA of one of these secrets. */
 static bool user_file_has_ca(const struct pem_summary *pem,
-                             const struct secret *s)
+                             const struct secret_set *secrets)
 {
-    for (size_t i = 0; secret_ca_name(s, i) != nullptr; i++) {
-        if (pem_summary_has_ca(pem, secret_ca_name(s, i))) {
+    for (size_t i = 0; i < secrets->n; i++) {
+        if (pem_summary_has_ca(pem, secret_name_of(secrets->ids[i]).text)) {
             return true;
         }
     }
     return false;
 }
+
+static struct secret_set lines_of(const struct secret *s)
+{
+    struct secret_set set = {};
+
+    for (size_t i = 0; i < SECRET_LINES_MAX; i++) {
+        (void)secret_set_add(&set, secret_line_id(s, i));
+    }
+    return set;
+}
+
+/* The secrets whose files we may replace. */
+struct known_secrets {
+    struct secret_set present; /* the lines of our --secret */
+    struct secret_set dropped;
+};
 
 /* Return whether `old` has a CA that we would lose, and that is not from an
  * earlier secret. Somebody has then added it to the file. */
@@ -273,7 +315,7 @@ static bool has_other_ca(const struct pem_summary *old,
  * new content. */
 static void compare_with_old_file(struct user_file *f,
                                   const struct pem_summary *new,
-                                  const struct secret *s)
+                                  const struct known_secrets *s)
 {
     struct pem_summary old;
     AUTO_BUF text = {};
@@ -281,7 +323,10 @@ static void compare_with_old_file(struct user_file *f,
 
     pem_summarize(buf_bytes(&text), &old);
     f->replaces =
-        is_read && user_file_has_ca(&old, s) && old.has_key == new->has_key &&
+        is_read &&
+        (user_file_has_ca(&old, &s->present) ||
+         user_file_has_ca(&old, &s->dropped)) &&
+        old.has_key == new->has_key &&
         bytes_equal(buf_bytes(&old.holder), buf_bytes(&new->holder)) &&
         (new->has_key || !has_other_ca(&old, new));
     f->is_current =
@@ -291,7 +336,7 @@ static void compare_with_old_file(struct user_file *f,
 }
 
 static int check_place(struct user_file *f, const struct pem_summary *new,
-                       const struct secret *s, struct errmsg *em)
+                       const struct known_secrets *s, struct errmsg *em)
 {
     struct stat st;
 
@@ -334,7 +379,7 @@ static int write_temporary(struct user_file *f, struct bytes text,
  * user if any. Otherwise we return -EEXIST. Only we can read a file with a
  * key. */
 static int user_file_prepare(struct user_file *f, const char *path,
-                             struct bytes text, const struct secret *s,
+                             struct bytes text, const struct known_secrets *s,
                              struct errmsg *em)
 {
     AUTO(pem_summary_release) struct pem_summary new = {};
@@ -375,6 +420,59 @@ static void user_file_release(struct user_file *f)
     xfree(f->path);
 }
 
+/* --- whose files we may replace --- */
+
+/* The trial of a backup knows the secret and the logins of the original
+ * cluster, and must not replace its files. A trial has another id and other
+ * URLs. A cluster that has moved keeps its id, and one that was restored in
+ * place keeps its URLs. */
+static int check_replaced_file(const struct adding *a, struct errmsg *em)
+{
+    AUTO(login_file_release) struct login_file old = {};
+    bool is_ours = login_file_read(a->own.path, &old, nullptr) < 0 ||
+                   old.urls.len == 0 ||
+                   old.cluster_id == cluster_id_of(a->members.list);
+
+    for (struct bytes rest = buf_bytes(&old.urls); rest.len > 0;) {
+        struct bytes url = text_cut(&rest, ',');
+
+        for (size_t i = 0; i < a->members.urls.n; i++) {
+            is_ours |= text_is(url, a->members.urls.items[i]);
+        }
+    }
+    return is_ours ? 0
+                   : errmsg_text(em, -EEXIST,
+                                 "%s already exists, and has none of this "
+                                 "cluster's URLs: move it away, or run the "
+                                 "command in another directory",
+                                 a->own.path);
+}
+
+static struct known_secrets secrets_for_login_file(const struct adding *a)
+{
+    return (struct known_secrets){lines_of(secret_of(a)), a->earlier.dropped};
+}
+
+/* A file of CAs has neither an id nor URLs. And if a staging cluster was
+ * restored with a secret of its own, it has dropped the one that the original
+ * still uses. So a restored cluster needs a sign that this directory is its
+ * own: ca.pem has its present CA, or we are replacing another of its files. */
+static struct known_secrets secrets_for_cas(const struct adding *a)
+{
+    struct known_secrets s = {.present = lines_of(secret_of(a))};
+    AUTO(pem_summary_release) struct pem_summary ca = {};
+    AUTO_BUF text = {};
+
+    if (text_file_read_raw(USER_FILE_CA, FILE_MAX, &text, nullptr) == 0) {
+        pem_summarize(buf_bytes(&text), &ca);
+    }
+    if (!a->members.is_restored || a->own.replaces ||
+        user_file_has_ca(&ca, &s.present)) {
+        s.dropped = a->earlier.dropped;
+    }
+    return s;
+}
+
 /* --- the two kinds of login --- */
 
 /* A node can have the secret and still present a certificate of another CA. Our
@@ -382,12 +480,13 @@ static void user_file_release(struct user_file *f)
 static int collect_cas(struct adding *a, struct errmsg *em)
 {
     const char *path = a->c->to.tls.ca;
+    const struct secret_set present = lines_of(secret_of(a));
     struct pem_summary given;
     AUTO_BUF text = {};
     int rc = path == nullptr ? 0 : text_file_read_raw(path, MiB, &text, em);
 
     pem_summarize(buf_bytes(&text), &given);
-    if (!user_file_has_ca(&given, secret_of(a))) {
+    if (!user_file_has_ca(&given, &present)) {
         buf_append(&a->own_cas, given.cas.data, given.cas.len);
     }
     pem_summary_release(&given);
@@ -413,32 +512,13 @@ static void put_login_head(const struct adding *a, struct buf *text)
     put_end(text, a);
     buf_append_str(
         text, ".\n# Keep it private, and set RAFTEXAMPLE_LOGIN to its path.\n");
+    if (cluster_id_of(a->members.list) != NO_CLUSTER_ID) {
+        buf_printf(text, LOGIN_FILE_CLUSTER " %016" PRIx64 "\n",
+                   cluster_id_of(a->members.list));
+    }
     for (size_t i = 0; i < a->members.urls.n; i++) {
         buf_printf(text, LOGIN_FILE_URL " %s\n", a->members.urls.items[i]);
     }
-}
-
-/* The trial of a backup has the secret of the original cluster, but its logins
- * do not work there. So only the URLs tell whose file we would replace. */
-static int check_replaced_file(const struct adding *a, struct errmsg *em)
-{
-    AUTO(login_file_release) struct login_file old = {};
-    bool is_ours =
-        login_file_read(a->own.path, &old, nullptr) < 0 || old.urls.len == 0;
-
-    for (struct bytes rest = buf_bytes(&old.urls); rest.len > 0;) {
-        struct bytes url = text_cut(&rest, ',');
-
-        for (size_t i = 0; i < a->members.urls.n; i++) {
-            is_ours |= text_is(url, a->members.urls.items[i]);
-        }
-    }
-    return is_ours ? 0
-                   : errmsg_text(em, -EEXIST,
-                                 "%s already exists, and has none of this "
-                                 "cluster's URLs: move it away, or run the "
-                                 "command in another directory",
-                                 a->own.path);
 }
 
 static int prepare_certificate(struct adding *a, struct errmsg *em)
@@ -468,8 +548,8 @@ static int prepare_certificate(struct adding *a, struct errmsg *em)
     buf_printf(&a->request,
                ",\"issuer\":\"%s\",\"issued\":%" PRIu64 ",\"end\":%" PRIu64,
                secret_ca_name(secret_of(a), 0), now_s, a->end_s);
-    int rc =
-        user_file_prepare(&a->own, path, buf_bytes(&text), secret_of(a), em);
+    const struct known_secrets known = secrets_for_login_file(a);
+    int rc = user_file_prepare(&a->own, path, buf_bytes(&text), &known, em);
 
     if (rc == 0 && a->own.replaces) {
         rc = check_replaced_file(a, em);
@@ -486,10 +566,12 @@ static int prepare_browser_ca(struct adding *a, struct errmsg *em)
     int rc = user_members_hosts(a->c, &hosts, em);
 
     if (rc == 0) {
+        const struct known_secrets known = secrets_for_cas(a);
+
         secret_put_limited_cas(secret_of(a), (const char *const *)hosts.items,
                                hosts.n, &text);
         rc = user_file_prepare(&a->own, USER_FILE_BROWSER_CA, buf_bytes(&text),
-                               secret_of(a), em);
+                               &known, em);
     }
     text_set_release(&hosts);
     return rc;
@@ -512,12 +594,13 @@ static int prepare_password(struct adding *a, struct errmsg *em)
 
 static int prepare_ca(struct adding *a, struct errmsg *em)
 {
+    const struct known_secrets known = secrets_for_cas(a);
     AUTO_BUF text = {};
 
     secret_put_cas(secret_of(a), &text);
     buf_append(&text, a->own_cas.data, a->own_cas.len);
-    return user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&text),
-                             secret_of(a), em);
+    return user_file_prepare(&a->ca, USER_FILE_CA, buf_bytes(&text), &known,
+                             em);
 }
 
 /* --- the command --- */

@@ -56,11 +56,14 @@ static void add_url(struct text_set *urls, const char *text,
 int user_members_find(const struct command_line *c, struct user_members *out,
                       struct errmsg *em)
 {
-    int rc = cluster_members(&c->to, &out->list, em);
+    struct cluster_origin origin;
+    int rc = cluster_members_and_origin(&c->to, NO_CLUSTER_ID, &out->list,
+                                        &origin, em);
 
     if (rc < 0) {
         return rc;
     }
+    out->is_restored = origin.has_parents;
     for (size_t i = 0; i < out->list->n_members; i++) {
         if (out->list->members[i]->n_clienturls > 0) {
             add_url(&out->urls, out->list->members[i]->clienturls[0], true);

@@ -18,6 +18,7 @@ void text_set_release(struct text_set *set);
 /* Initialize this with {}. */
 struct user_members {
     Etcd__MemberListResponse *list; /* owned */
+    bool is_restored; /* the cluster was made from the data of another one */
     /* The URLs at which clients reach the members over TLS. These are the ones
      * that the members announce, and then those that the user has given. */
     struct text_set urls;

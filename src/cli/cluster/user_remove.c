@@ -38,7 +38,16 @@ static int remove_file(const struct command_line *c, enum refusal *why,
     user_begin_request(&body, "name", c->words[1]);
     json_field_put_base64(&body, ",", "file", (struct bytes){id, sizeof(id)});
     buf_append_byte(&body, '}');
-    return user_post(c, "login/remove", &body, why, em);
+    int rc = user_post(c, "login/remove", &body, why, em);
+
+    if (rc == ERR_NOT_FOUND) {
+        return errmsg_text(
+            em, rc,
+            "%s: --file needs release 0.10: upgrade the "
+            "cluster, or end all files but the newest with --old",
+            c->to.url);
+    }
+    return rc;
 }
 
 /* The cluster keeps the newest file whatever its state, so we look first. */
@@ -50,14 +59,17 @@ static int remove_old_files(const struct command_line *c, enum refusal *why,
     int rc = rights_read_logins(&c->to, name, &logins, em);
 
     if (rc == 0 && logins.exists && !logins.is_newest_valid) {
-        return errmsg_text(em, ERR_REFUSED,
-                           "nothing was removed, because %s %s: issue a file "
-                           "with raftexample user add %s first, or end single "
-                           "files with --file ID",
-                           logins.n_files == 0
-                               ? "there is no login file of"
-                               : "the newest file has ended for",
-                           name, name);
+        AUTO_BUF flag = {};
+
+        login_file_put_lifetime(&flag, logins.newest_lifetime_s);
+        return errmsg_text(
+            em, ERR_REFUSED,
+            "nothing was removed, because %s %s: issue a file "
+            "with raftexample user add %s%s first, or end single "
+            "files with --file ID",
+            logins.n_files == 0 ? "there is no login file of"
+                                : "the newest file has ended for",
+            name, name, buf_cstr(&flag));
     }
     rc = rc < 0 ? rc : user_post_name(c, "login/end", "name", name, why, em);
     if (rc == 0 && logins.has_password) {

@@ -120,17 +120,53 @@ static void put_user(struct buf *b, const struct rights *r,
     buf_append_byte(b, '}');
 }
 
+/* Data of release 0.9 has no record of its secrets. If it is restored with a
+ * new one, only its login files still name the old one. */
+static struct secret_set find_dropped_secrets(const struct rights *r)
+{
+    const struct users *u = r->users;
+
+    if (u == nullptr) {
+        return (struct secret_set){};
+    }
+    struct secret_set dropped = u->secrets.dropped;
+
+    for (size_t i = 0; i < u->users.n; i++) {
+        const struct user *user =
+            container_of(u->users.items[i], struct user, base);
+
+        for (size_t k = 0; k < user->n_certificates; k++) {
+            const struct user_certificate *c = &user->certificates[k];
+
+            if (user_certificate_state(u, c, r->now_s) ==
+                LOGIN_OF_DROPPED_SECRET) {
+                (void)secret_set_add(&dropped,
+                                     secret_id_of_name(text_bytes(c->issuer)));
+            }
+        }
+    }
+    return dropped;
+}
+
+static void put_secrets(struct buf *b, const char *name, struct secret_set set)
+{
+    buf_printf(b, ",\"%s\":[", name);
+    for (size_t i = 0; i < set.n; i++) {
+        begin_element(b, "");
+        (void)json_put_text(b, secret_name_of(set.ids[i]).text);
+    }
+    buf_append_byte(b, ']');
+}
+
 void rights_put_json(const struct rights *r, struct buf *out)
 {
     const struct users *u = r->users;
 
-    buf_printf(out, "{\"users_enabled\":%s,\"secrets\":[",
+    buf_printf(out, "{\"users_enabled\":%s",
                u != nullptr && u->are_on ? "true" : "false");
-    for (size_t i = 0; i < r->secrets.n; i++) {
-        begin_element(out, "");
-        (void)json_put_text(out, secret_name_of(r->secrets.ids[i]).text);
-    }
-    buf_append_str(out, "],\"users\":[");
+    put_secrets(out, "secrets", r->secrets);
+    put_secrets(out, "dropped_secrets", find_dropped_secrets(r));
+    buf_append_str(out, ",\"users\":[");
     for (size_t i = 0; u != nullptr && i < u->users.n; i++) {
         put_user(out, r, container_of(u->users.items[i], struct user, base));
     }

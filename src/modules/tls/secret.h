@@ -30,6 +30,11 @@ struct x509_st;    /* X509 */
  * which are probably two secrets that have lost their line break. */
 #define SECRET_BYTES 32
 
+/* Ends the error of a client whose certificate is from another secret than the
+ * node's. If it has a login file, the client appends the command's arguments.
+ */
+#define SECRET_NEW_LOGIN_ADVICE "get a new one from raftexample user add"
+
 /* Append a new random secret to `out`, as one line. */
 void secret_generate(struct buf *out);
 

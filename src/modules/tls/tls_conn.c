@@ -209,7 +209,7 @@ static const char *advice_for_other_secret(const struct tls *t)
     }
     if (t->o.cert != nullptr) {
         return "this client certificate is for another cluster, or the secret "
-               "has been replaced: get a new one from raftexample user add";
+               "has been replaced: " SECRET_NEW_LOGIN_ADVICE;
     }
     return "use that secret, or a login file that it has signed";
 }

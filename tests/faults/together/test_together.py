@@ -395,7 +395,6 @@ class Together(Company):
         self.prepare_new_machines(3, members)
         self.you.type(move)
         self.you.type(connect)
-        self.you.type("rm $(grep -l 'PRIVATE KEY' *.pem)")
         self.keep_members(self.new)
         for host in self.hosts:  # these know only the old addresses
             host.type("systemctl try-restart $(cd /etc/systemd/system && grep -ls RAFTEXAMPLE_LOGIN *) web.service")
