@@ -168,7 +168,9 @@ class Life:
         name = self.some_user()
         rights = self.model.users[name].rights
         right = self.chance.choice(sorted(rights) or RIGHTS)
-        self.command("user", "revoke", name, *right, status=0 if right in rights else 1)
+        # The command fails if the user lacks the right, or if --admin still includes it.
+        closes = right in rights and (right == ADMIN or ADMIN not in rights)
+        self.command("user", "revoke", name, *right, status=0 if closes else 1)
         rights.discard(right)
 
     def remove_file(self):

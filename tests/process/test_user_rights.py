@@ -168,17 +168,17 @@ class UserRights(unittest.TestCase):
             with self.subTest(kept=kept, revoked=revoked):
                 name = f"single{n}"
                 self.command("user", "add", name, *kept.split(), *revoked.split())
-                done = self.command("user", "revoke", name, *revoked.split())
+                done = self.command("user", "revoke", name, *revoked.split(), status=1 if is_still_open else 0)
                 self.assertIn(f"  now:    {kept}\n", done.stdout)
                 self.assertIn(f'  role "user:{name}":\n    {kept}\n  file', self.command("rights").stdout)
                 self.assertEqual("another right" in done.stderr, is_still_open)
 
-    def test_revocation_warns_of_a_role_that_opens_the_same_keys(self):
+    def test_revocation_fails_if_a_role_opens_the_same_keys(self):
         self.command("user", "add", "reader", "--read", "/r/")
         self.as_etcd_admin("role", "add", "readers")
         self.as_etcd_admin("role", "grant-permission", "readers", "--prefix", "read", "/r/")
         self.as_etcd_admin("user", "grant-role", "reader", "readers")
-        done = self.command("user", "revoke", "reader", "--read", "/r/")
+        done = self.command("user", "revoke", "reader", "--read", "/r/", status=1)
         self.assertIn('  now:    the role "readers" with --read /r/\n', done.stdout)
         self.assertIn("another right", done.stderr)
 

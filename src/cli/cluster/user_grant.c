@@ -13,7 +13,6 @@
 #include "src/cli/cluster/user_members.h"
 #include "src/cli/cluster/user_rights.h"
 #include "src/cli/commands.h"
-#include "src/cli/terminal.h"
 #include "src/kv/prefix_rights.h"
 
 struct change {
@@ -254,21 +253,23 @@ static int check_arguments(const struct command_line *c, bool adds,
     return user_rights_check_flags(c, adds, em);
 }
 
-/* A revocation can change less than its author thinks. */
-static void warn_of_remaining_access(const struct change *ch,
-                                     const struct user_rights *rest)
+/* A revocation can change less than its author thinks. A script looks only at
+ * our status, so we must fail then, although the named rights are gone. */
+static int check_remaining_access(const struct change *ch, struct errmsg *em)
 {
-    bool keeps_access = false;
+    AUTO(user_rights_release) struct user_rights rest = {};
 
+    (void)find_rest(ch, &rest);
     for (size_t i = 0; i < ch->named.own->n; i++) {
-        keeps_access |= user_rights_cover(rest, &ch->named.own->permissions[i]);
+        if (user_rights_cover(&rest, &ch->named.own->permissions[i])) {
+            return errmsg_text(em, ERR_REFUSED,
+                               "the rights that you have named are gone, but "
+                               "another right of %s still opens their keys: to "
+                               "close them, revoke that one, too",
+                               ch->c->words[1]);
+        }
     }
-    if (keeps_access) {
-        log_warn(&command_logger,
-                 "another right of %s still opens keys that you have named: "
-                 "to close them, revoke that one, too",
-                 ch->c->words[1]);
-    }
+    return 0;
 }
 
 static void report(const struct change *ch, bool adds)
@@ -291,9 +292,6 @@ static void report(const struct change *ch, bool adds)
                  ch->c->words[1]);
     print_rights("  before:", &ch->held);
     print_rights("  now:   ", &after);
-    if (!adds) {
-        warn_of_remaining_access(ch, &after);
-    }
 }
 
 static int run_change(const struct command_line *c, bool adds,
@@ -318,6 +316,7 @@ static int run_change(const struct command_line *c, bool adds,
     if (rc == 0) {
         report(&ch, adds);
         (void)user_members_await(c, &members, !adds);
+        rc = adds ? 0 : check_remaining_access(&ch, em);
     }
     user_members_release(&members);
     user_rights_release(&ch.named);
