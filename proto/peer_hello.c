@@ -115,6 +115,7 @@ void hello_print(const struct hello *h, char out[HELLO_TEXT_SIZE])
     put_optional(out, " written=", h->protection.first_write);
     put_optional(out, " signs=", h->rules.secrets[0]);
     put_optional(out, " trusts=", h->rules.secrets[1]);
+    put_optional(out, " restored=", h->restored);
 }
 
 /* Remove `word` from the front of *in. Returns false if *in does not begin with
@@ -282,6 +283,7 @@ static bool hello_take_fields(struct bytes in, struct hello *h)
            take_optional(&in, " written=", &h->protection.first_write) &&
            take_optional(&in, " signs=", &h->rules.secrets[0]) &&
            take_optional(&in, " trusts=", &h->rules.secrets[1]) &&
+           take_optional(&in, " restored=", &h->restored) &&
            (in.len == 0 || in.data[0] == ' ');
 }
 

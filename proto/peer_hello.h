@@ -147,11 +147,15 @@ struct hello {
      * (src/modules/auth/auto_enable.h). */
     uint64_t is_closed;
     struct hello_rules rules;
+    /* The term of the first leader after the last restore or recovery, or 0 if
+     * unknown. It tells two restores of one backup apart, which have the same
+     * cluster id (src/node/members/disk_rollback.c). */
+    uint64_t restored;
     uint64_t id; /* the node's id, sent in the header X-Server-From */
 };
 
 #define HELLO_TEXT_SIZE                                                        \
-    (1150 + HELLO_URL_SIZE + HELLO_NAME_SIZE + HELLO_MORE_SIZE +               \
+    (1180 + HELLO_URL_SIZE + HELLO_NAME_SIZE + HELLO_MORE_SIZE +               \
      3 * 17 * HELLO_AWAITS_MAX) /* with the terminating NUL */
 void hello_print(const struct hello *h, char out[HELLO_TEXT_SIZE]);
 

@@ -7,8 +7,10 @@ import gzip
 import json
 import lzma
 import os
+import pathlib
 import re
 import shutil
+import struct
 import subprocess
 import unittest
 
@@ -28,6 +30,12 @@ DAY = 24 * 3600
 def saved(said):
     """Return the path of the backup from the output of the command."""
     return said.partition(": ")[0]
+
+
+def positions(node):
+    """Return how far `node` remembers the logs of the other members to have got, by id."""
+    path = pathlib.Path(node.snap_dir, "positions")
+    return dict(struct.iter_unpack(">QQ", path.read_bytes()[:256])) if path.exists() else {}
 
 
 class Backups(WithShim):
@@ -186,6 +194,7 @@ class Backups(WithShim):
                 for i in range(before):
                     self.assertEqual(c[1].put("/first/%d" % i, "1").status, 204)
                 c.wait_caught_up()
+                c.hurry_until(lambda n=before: min(positions(c[3]).get(id, 0) for id in (1, 2)) > n, "the positions")
                 for node in c.nodes:
                     self.assertEqual(node.stop(), 0)
                 c.pass_time(2, 2000)

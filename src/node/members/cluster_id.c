@@ -344,6 +344,7 @@ void members_hello(const struct raftnode *rn, struct hello *out)
         .archive = own->archive,
         .protection = own->protection,
         .init = bootstrap_permission(rn),
+        .restored = own->after_restore.term,
         .id = rn->id,
     };
     for (size_t i = 0;

@@ -17,10 +17,11 @@
  *
  * Indexes can only be compared between nodes that share a history. So with
  * --members, we ignore them until the peer is admitted (history_admission.h).
- */
+ * With fixed ids, we ignore those of a peer from an earlier restore. */
 
 #include "src/node/members/disk_rollback.h"
 
+#include "proto/lineage.h"
 #include "src/node/members/hooks.h"
 #include "src/node/members/state.h"
 #include "src/node/machine_services.h"
@@ -30,6 +31,67 @@
     ", but had reached %" PRIu64
 
 #define NOT_REFILLED "this disk was set back, and has not caught up since"
+
+/* --- two restores of one backup ---
+ *
+ * With fixed ids, both restores give a cluster with the same id and the same
+ * members. But a restore takes its term from the clock, so the later one elects
+ * its first leader in a higher term (src/backup/new_cluster.c). A rollback does
+ * not change that term, unless it goes back to before this election. */
+
+void rollback_restore(struct raftnode *rn, const struct raft_snapshot *snap)
+{
+    AUTO(lineage_release) struct lineage l = {};
+    struct entry_id first = {};
+
+    lineage_decode((struct bytes){snap->lineage, snap->lineage_len}, &l);
+    for (size_t i = 0; i < l.n_epochs; i++) {
+        if (l.epochs[i].kind != EPOCH_LEADER) {
+            first.index = l.epochs[i].first_index + 1;
+            first.term = i + 1 < l.n_epochs ? l.epochs[i + 1].term : 0;
+        }
+    }
+    /* If the snapshot ends at the restore, we may know the term from the log.
+     */
+    if (first.term != 0 || first.index != rn->members->after_restore.index) {
+        rn->members->after_restore = first;
+    }
+}
+
+/* A node sends its first hellos while it loads its snapshot. They have our
+ * positions, so they must also say which restore these belong to. */
+static void recall_restore(struct raftnode *rn,
+                           const struct raftnode_recovered *found)
+{
+    struct entry_id *first = &rn->members->after_restore;
+
+    if (found->snapshot != nullptr) {
+        rollback_restore(rn, found->snapshot);
+    }
+    if (found->entries.len > 0 &&
+        found->entries.items[0]->index == first->index &&
+        found->hard_state.commit >= first->index) {
+        first->term = found->entries.items[0]->term;
+    }
+}
+
+void rollback_step(struct raftnode *rn)
+{
+    struct entry_id *first = &rn->members->after_restore;
+    struct raft_storage *log = &rn->log.base;
+
+    if (first->index != 0 && first->term == 0 && rn->applied >= first->index) {
+        (void)log->ops->term(log, first->index, &first->term);
+    }
+}
+
+/* A peer from a later restore does count. If we have taken part in its cluster
+ * and then got our earlier disk back, we have forgotten confirmed writes. */
+static bool is_of_earlier_restore(const struct raftnode *rn,
+                                  const struct hello *h)
+{
+    return h->restored != 0 && h->restored < rn->members->after_restore.term;
+}
 
 /* --- the note --- */
 
@@ -65,6 +127,7 @@ int rollback_init(struct raftnode *rn, const struct raftnode_recovered *found,
     uint64_t reached;
     int rc = raftnode_read_note(rn, NOTE_SET_BACK, &reached, em);
 
+    recall_restore(rn, found);
     if (rn->disk.read_positions != nullptr) {
         rn->disk.read_positions(rn->disk.ctx, &rn->members->peers);
     }
@@ -208,11 +271,12 @@ uint64_t rollback_position_of(const struct raftnode *rn, uint64_t id)
 
 /* --- hellos --- */
 
-struct kept_indexes rollback_read_hello(const struct hello *h)
+struct kept_indexes rollback_read_hello(const struct raftnode *rn,
+                                        const struct hello *h)
 {
     /* A peer without a cluster id is welcome in any cluster that awaits it, so
      * its indexes may be those of another one. */
-    if (!cluster_identity_has_id(&h->cluster)) {
+    if (!cluster_identity_has_id(&h->cluster) || is_of_earlier_restore(rn, h)) {
         return (struct kept_indexes){};
     }
     return (struct kept_indexes){.its = h->kept, .peers = h->peers};

@@ -70,7 +70,7 @@ static struct admission *add(struct raftnode *rn, uint64_t id)
 
 void members_report_hello(struct raftnode *rn, const struct hello *h)
 {
-    struct kept_indexes kept = rollback_read_hello(h);
+    struct kept_indexes kept = rollback_read_hello(rn, h);
     struct admission *a = find(rn, h->id);
 
     early_heartbeat_on_hello(rn, h);

@@ -54,6 +54,7 @@ void members_step(struct raftnode *rn)
 {
     join_guard_step(rn);
     identity_step(rn);
+    rollback_step(rn);
     if (rn->members->to_greet.n > 0) {
         early_heartbeat_step(rn);
     }
@@ -83,6 +84,7 @@ void members_restore(struct raftnode *rn, const struct raft_snapshot *snap)
 {
     identity_restore(rn, snap);
     membership_restore(rn, snap);
+    rollback_restore(rn, snap);
 }
 
 void members_save(const struct raftnode *rn, struct raft_snapshot *snap)

@@ -90,6 +90,9 @@ struct members {
     /* The commit indexes that our peers have reported (disk_rollback.c). */
     struct hello_peers peers;
     uint64_t lost_index; /* see rollback_lost_index */
+    /* The first entry after the last restore or recovery. Its index is 0 if we
+     * know of none, and its term is 0 until we have seen it committed. */
+    struct entry_id after_restore;
     struct hello_upload upload;
     struct hello_archive archive;
     struct hello_protection protection;
@@ -384,7 +387,16 @@ MUST_CHECK int rollback_init(struct raftnode *rn,
 /* Notice that we have caught up after our disk was rolled back. */
 void rollback_tick(struct raftnode *rn);
 
-struct kept_indexes rollback_read_hello(const struct hello *h);
+/* Find the last restore or recovery in the snapshot that replaces our state. */
+void rollback_restore(struct raftnode *rn, const struct raft_snapshot *snap);
+
+/* Notice that we have applied the first entry after that restore. */
+void rollback_step(struct raftnode *rn);
+
+/* Return the indexes in `h`, or none if they may refer to other logs than those
+ * of our cluster. */
+struct kept_indexes rollback_read_hello(const struct raftnode *rn,
+                                        const struct hello *h);
 
 /* Return whether a peer remembers a commit index from us that is beyond the end
  * of our log. */

@@ -1,7 +1,9 @@
 /* Check that a node notices that its disk was set back. Whole nodes run in one
  * process, and one of them gets an earlier copy of its disk. */
 
+#include "proto/lineage.h"
 #include "src/base/alloc.h"
+#include "src/base/buf.h"
 #include "src/node/members/hooks.h"
 #include "src/node/members/disk_rollback.h"
 #include "src/node/members/state.h"
@@ -272,6 +274,71 @@ TEST(test_restart_before_catching_up_needs_the_logs_again)
     sim_start_now(c, 3, false);
     assert_int_equal(raftnode_get_failure(c->nodes[3].node),
                      SITUATION_ENTRIES_LOST);
+}
+
+/* --- two restores of one backup --- */
+
+/* Show `rn` a snapshot whose lineage has these epochs. */
+static void give_epochs(struct raftnode *rn, struct epoch *epochs, size_t n)
+{
+    AUTO_BUF b = {};
+
+    lineage_encode(&(struct lineage){.epochs = epochs, .n_epochs = n}, &b);
+    rollback_restore(rn,
+                     &(struct raft_snapshot){.lineage = b.data,
+                                             .lineage_len = (uint32_t)b.len});
+}
+
+TEST(test_hello_has_the_first_term_after_the_last_restore)
+{
+    struct sim_cluster *c = CLUSTER(.n = 1, .level = 3);
+    struct raftnode *rn = c->nodes[sim_elect(c)].node;
+
+    sim_run(c, 3 * SIM_ELECTION_TICKS);
+    assert_int_equal(sim_put_now(c, 1, "/a", "1"), 0);
+    uint64_t last = raftnode_last_entry(rn).index;
+    struct epoch epochs[] = {
+        {1, EPOCH_LEADER, 2, 1, 0},      {2, EPOCH_RESTORE, 2, last - 1, 0},
+        {3, EPOCH_LEADER, 500, last, 0}, {4, EPOCH_RECOVERY, 500, 1000, 0},
+        {5, EPOCH_LEADER, 700, 1001, 0}, {6, EPOCH_LEADER, 701, 1002, 0},
+    };
+    const uint64_t expected[] = {0, raftnode_term(rn), 500, 0, 700, 700};
+
+    for (size_t i = 0; i < ARRAY_LEN(epochs); i++) {
+        give_epochs(rn, epochs, i + 1);
+        sim_run(c, 1);
+        assert_int_equal(sim_node_hello(&c->nodes[1]).restored, expected[i]);
+    }
+}
+
+/* A term of 0 stands for a peer of release 0.9, or for a member whose disk is
+ * from before the first election. */
+TEST(test_only_positions_of_an_earlier_restore_are_ignored)
+{
+    static const struct {
+        uint64_t ours;
+        uint64_t theirs;
+        bool counts;
+    } cases[] = {
+        {700, 500, false}, {700, 700, true}, {700, 900, true},
+        {700, 0, true},    {0, 500, true},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct sim_cluster *c = CLUSTER(.n = 3, .level = 3);
+        struct raftnode *rn = c->nodes[3].node;
+        const char *why;
+
+        sim_run(c, 5 * SIM_ELECTION_TICKS);
+        struct hello h = sim_node_hello(&c->nodes[2]);
+
+        rn->members->after_restore.term = cases[i].ours;
+        h.restored = cases[i].theirs;
+        h.peers = (struct hello_peers){.ids = {1, 3}, .kept = {1000, 1000}};
+        members_report_hello(rn, &h);
+        assert_int_equal(raftnode_alive(rn, &why), !cases[i].counts);
+        assert_int_equal(rollback_position_of(rn, 1) == 1000, cases[i].counts);
+    }
 }
 
 /* --- false alarms, and the table of positions --- */

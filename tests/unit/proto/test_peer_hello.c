@@ -253,6 +253,7 @@ TEST(test_awaits)
     h.rules = (struct hello_rules){{65536, UINT32_MAX, UINT32_MAX},
                                    {UINT64_C(1) << 32, UINT64_C(1) << 32}};
     h.is_listed = h.binds = true;
+    h.restored = UINT64_C(1) << 59;
     hello_print(&h, text);
     assert_contains(text, "ffffffffffffffff,ffffffffffffffff");
     assert_contains(text, " signs=4294967296 trusts=4294967296");
@@ -280,6 +281,17 @@ TEST(test_list_and_kept_indexes)
     assert_int_equal(got.kept, 30);
     assert_memory_equal(&got.peers, &h.peers, sizeof(h.peers));
     assert_memory_equal(&got.upload, &h.upload, sizeof(h.upload));
+}
+
+/* The value follows all those of release 0.9, which ignores it. */
+TEST(test_term_of_the_restore)
+{
+    struct hello h = {.takes = 3, .rules.secrets = {5, 6}, .restored = 1800};
+    char text[HELLO_TEXT_SIZE];
+
+    hello_print(&h, text);
+    assert_contains(text, " trusts=6 restored=1800");
+    assert_int_equal(hello_of(text).restored, 1800);
 }
 
 /* The values follow all those of release 0.7, which ignores them. */
