@@ -110,6 +110,23 @@ class OneTransaction(WithRelay):
                 undo(self.load(lines_of(dict.fromkeys(keys, "new"))).stderr)
                 self.assertEqual(self.pairs(), old)
 
+    def test_undo_of_two_deployments(self):
+        """The first undo is a later change for the second one, which must not pass for complete."""
+        first = {"/app/both": "1", "/app/older": "1"}
+        self.fill(first)
+        older = self.prune({"/app/both": "2", "/app/older": "2"}, "/app/").stderr
+        newer = self.prune({"/app/both": "3", "/app/older": "2", "/app/newer": "3"}, "/app/").stderr
+        undo(newer)
+        said = undo(older, status=1).stderr
+        self.assertIn("1 key was not restored", said)
+        self.assertIn("1 key was not restored", undo(older.replace(" --yes", " --yes --json"), status=1).stderr)
+        self.assertEqual(self.pairs(), {"/app/both": "2", "/app/older": "1"})
+        # The advice overwrites changes that nobody has seen yet, so it asks.
+        self.assertIn("asks for confirmation", undo(said, status=1).stderr)
+        undo(undo_commands(said)[0] + " --yes")
+        self.assertEqual(self.pairs(), first)
+        undo(older)
+
 
 class Parts(WithRelay):
     has_pieces = False
@@ -138,7 +155,10 @@ class Parts(WithRelay):
                     self.NEW, status=1, before=lambda n, key=key: n == 2 and self.node.put(key, b"theirs")
                 )
                 self.assertIn("another client has changed the keys", said)
-                undo(said)
+                *newer, oldest = undo_commands(said)
+                for command in newer:
+                    undo(command)
+                undo(oldest, status=1 if key == "/app/000" else 0)
                 self.assertEqual(self.pairs(), {**self.OLD, key: "theirs"})
 
     def test_signals(self):

@@ -32,7 +32,7 @@ void undo_advice_begin(struct buf *b, const struct command_line *c)
     buf_append(b, c->typed_connection.data, c->typed_connection.len);
 }
 
-static void put_name(struct buf *b, struct bytes name)
+void undo_advice_put_name(struct buf *b, struct bytes name)
 {
     AUTO_BUF shown = {};
 
@@ -50,7 +50,7 @@ static void put_name(struct buf *b, struct bytes name)
 void undo_advice_put_key(struct buf *b, struct bytes key)
 {
     text_put_shell_word(b, "--exact");
-    put_name(b, key);
+    undo_advice_put_name(b, key);
 }
 
 void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
@@ -62,7 +62,7 @@ void undo_advice_put_prefix(struct buf *b, struct bytes prefix)
     if (prefix.data[prefix.len - 1] != '/') {
         text_put_shell_word(b, "--prefix");
     }
-    put_name(b, prefix);
+    undo_advice_put_name(b, prefix);
 }
 
 struct bytes undo_advice_prefix_for(struct bytes key)

@@ -13,6 +13,9 @@ struct command_line;
  * functions below. */
 void undo_advice_begin(struct buf *b, const struct command_line *c);
 
+/* End the command with `name`, and no flag that says what it covers. */
+void undo_advice_put_name(struct buf *b, struct bytes name);
+
 /* End the command so that it undoes only `key`. */
 void undo_advice_put_key(struct buf *b, struct bytes key);
 

@@ -221,6 +221,7 @@ static bool is_selected(const struct history_printer *p)
 /* Filter and count the change in p->line. Returns whether to print it now. */
 static bool take_line(struct history_printer *p)
 {
+    p->n_overwritten += p->line.is_kept && !p->line.is_leased;
     if (p->line.is_kept && !p->is_json) {
         collect_kept(p);
         return false;

@@ -112,6 +112,7 @@ struct history_printer {
     uint64_t n_kept;
     uint64_t kept_after;
     struct buf kept;
+    uint64_t n_overwritten; /* keys that it leaves alone for a later change */
     bool is_json;
     bool has_color;
     bool hides_values; /* in text; JSON always has them */

@@ -14,6 +14,7 @@
 #include "src/cli/common/bulk_write.h"
 #include "src/cli/common/signals.h"
 #include "src/cli/common/key_text.h"
+#include "src/cli/common/undo_advice.h"
 #include "src/cli/history/undo_overlap.h"
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
@@ -243,6 +244,73 @@ static void put_result(struct buf *b, const struct undo *u,
                u->revision - 1);
 }
 
+static void put_flag(struct buf *b, const char *flag, const char *value)
+{
+    if (value != nullptr && value[0] != '\0') {
+        text_put_shell_word(b, flag);
+        text_put_shell_word(b, value);
+    }
+}
+
+/* We print times with their full date, because a relative time such as 10m
+ * would mean something else when the user runs the command. */
+void undo_put_command(struct buf *b, const struct command_line *c,
+                      const struct history_period *period)
+{
+    undo_advice_begin(b, c);
+    put_flag(b, "--to", period->since);
+    put_flag(b, "--until", period->until);
+    put_flag(b, "--by", c->by);
+    put_flag(b, "--from", c->from);
+    put_flag(b, "--archive-key", c->from != nullptr ? c->archive_key : nullptr);
+    buf_append_str(b, c->dry_run ? " --dry-run" : "");
+    buf_append_str(b, c->yes ? " --yes" : "");
+    buf_append_str(b, c->json ? " --json" : "");
+}
+
+/* Print the undo that also reverts the changes after --until. It asks first,
+ * because these may be the work of others. */
+static void print_undo_without_end(const struct undo *u)
+{
+    struct command_line c = *u->c;
+    struct history_period period = u->period;
+    AUTO_BUF command = {};
+
+    c.yes = false;
+    period.until[0] = '\0';
+    undo_put_command(&command, &c, &period);
+    if (c.is_exact) {
+        undo_advice_put_key(&command, buf_bytes(&u->key));
+    } else if (c.is_prefix || u->prefix.text.len == 0) {
+        undo_advice_put_prefix(&command, u->prefix.text);
+    } else {
+        undo_advice_put_name(&command, u->prefix.text);
+    }
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "to revert the later changes too, run:\n  %s\n",
+                  buf_cstr(&command));
+}
+
+/* `import` and `del` print an undo with --until and --yes, and promise that it
+ * reverts them. If it has left keys alone that were written again, even by
+ * another undo, it has restored only a part, and must not report success. With
+ * --by, leaving the changes of others alone is what the user has asked for. */
+static int check_complete(const struct undo *u, const struct history_printer *p,
+                          struct errmsg *em)
+{
+    uint64_t n = p->n_overwritten;
+
+    if (n == 0 || u->c->until == nullptr || u->c->by != nullptr) {
+        return 0;
+    }
+    print_undo_without_end(u);
+    return errmsg_text(em, ERR_CHANGED,
+                       "%" PRIu64 " %s not restored, because %s changed again "
+                       "after --until: see the command above",
+                       n, n == 1 ? "key was" : "keys were",
+                       n == 1 ? "it has" : "they have");
+}
+
 /* Return whether the key named with --exact exists. If we cannot find out, we
  * assume that it does. */
 static bool has_exact_key(const struct undo *u)
@@ -326,7 +394,7 @@ static int run_step(struct undo *u, enum step step, struct errmsg *em)
     if (rc == 0) {
         (void)fprintf(c->json ? stderr : stdout, "%s\n", buf_cstr(&text));
     }
-    return rc;
+    return rc == 0 && step == WRITE ? check_complete(u, &p, em) : rc;
 }
 
 static int read_period(struct undo *u, struct errmsg *em)

@@ -57,6 +57,10 @@ bool undo_covers(const struct undo *u, struct bytes key);
 /* Return the bytes with which all the keys begin that the undo covers. */
 struct bytes undo_common_prefix(const struct undo *u);
 
+/* Append the undo command `c` for `period`, leaving out its prefix. */
+void undo_put_command(struct buf *b, const struct command_line *c,
+                      const struct history_period *period);
+
 /* Run the command. The caller has set u->c and u->request. */
 MUST_CHECK int undo_execute(struct undo *u, struct errmsg *em);
 

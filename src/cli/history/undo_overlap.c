@@ -37,32 +37,6 @@ static void take_key(void *ctx, struct bytes key)
     }
 }
 
-static void put_flag(struct buf *b, const char *flag, const char *value)
-{
-    if (value != nullptr && value[0] != '\0') {
-        text_put_shell_word(b, flag);
-        text_put_shell_word(b, value);
-    }
-}
-
-/* Append the current command, leaving out its prefix. We print times with their
- * full date, because a relative time such as 10m would mean something else when
- * the user runs it. */
-static void put_command(struct buf *b, const struct undo *u)
-{
-    const struct command_line *c = u->c;
-
-    undo_advice_begin(b, c);
-    put_flag(b, "--to", u->period.since);
-    put_flag(b, "--until", u->period.until);
-    put_flag(b, "--by", c->by);
-    put_flag(b, "--from", c->from);
-    put_flag(b, "--archive-key", c->from != nullptr ? c->archive_key : nullptr);
-    buf_append_str(b, c->dry_run ? " --dry-run" : "");
-    buf_append_str(b, c->yes ? " --yes" : "");
-    buf_append_str(b, c->json ? " --json" : "");
-}
-
 /* Print the command for `meaning`. `put_name` ends it with `name`. */
 static void print_choice(const struct undo *u, const char *meaning,
                          void (*put_name)(struct buf *b, struct bytes name),
@@ -70,7 +44,7 @@ static void print_choice(const struct undo *u, const char *meaning,
 {
     AUTO_BUF command = {};
 
-    put_command(&command, u);
+    undo_put_command(&command, u->c, &u->period);
     put_name(&command, name);
     (void)fprintf(stderr, "for %s:\n  %s\n", meaning, buf_cstr(&command));
 }

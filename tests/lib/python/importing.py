@@ -29,11 +29,11 @@ def undo_commands(text):
     return [line for line in text.splitlines() if " undo " in line and " --to " in line]
 
 
-def undo(text, **variables):
-    """Paste these commands into a shell."""
-    commands = undo_commands(text)
-    assert commands, text
-    run("-ec", "\n".join(commands), program="bash", status=0, env=variables)
+def undo(text, status=0, **variables):
+    """Paste these commands into a shell. Each must exit with `status`. Returns the last result."""
+    results = [run("-c", command, program="bash", status=status, env=variables) for command in undo_commands(text)]
+    assert results, text
+    return results[-1]
 
 
 class WithNode(unittest.TestCase):
