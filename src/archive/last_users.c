@@ -349,6 +349,21 @@ static struct kvstore *store_of(const struct buf *users)
     return s;
 }
 
+bool last_users_have_dropped(const struct last_users *u, uint64_t secret)
+{
+    bool is_dropped = false;
+
+    for (size_t i = 0; i < u->n && !is_dropped; i++) {
+        struct kvstore *s = store_of(&u->ends[i].users);
+        const struct users *users = kvstore_users(s);
+
+        is_dropped =
+            users != nullptr && secret_set_has(&users->secrets.dropped, secret);
+        kvstore_free(s);
+    }
+    return is_dropped;
+}
+
 /* Remove from `s` what `earlier` has, and `later` lacks. */
 static void remove_lost(struct kvstore *s, const struct buf *earlier,
                         const struct buf *later, bool spares_root,

@@ -48,6 +48,9 @@ struct last_users {
 void last_users_read(const struct archive_query *q, struct last_users *out);
 void last_users_release(struct last_users *u);
 
+/* Return whether one of the ends has dropped the secret with this id. */
+bool last_users_have_dropped(const struct last_users *u, uint64_t secret);
+
 /* Remove from `state` all that was removed on the way to one of the ends.
  * `spares_root` and `removed` are as for removed_logins_apply.
  *

@@ -249,13 +249,7 @@ static int load(struct vfs_file *file, const struct backup_query *q,
                              : backup_file_load(&s->file, s->store, &s->origin,
                                                 &s->lineage, em);
     s->file.file = nullptr; /* backup_state_read closes it */
-    if (rc < 0) {
-        return rc;
-    }
-    if (q->skips_users) {
-        (void)kvstore_load_users(s->store, (struct bytes){});
-    }
-    return 0;
+    return rc;
 }
 
 int backup_state_read(const struct backup_query *q, struct backup_state *out,

@@ -18,7 +18,7 @@ struct backup_query {
     /* We may need a temporary copy, for example of a pipe. We put it in
      * this directory, or in the nearest parent that exists. */
     const char *scratch_dir;
-    bool skips_users;          /* leave out the users and roles */
+    bool skips_users;          /* leave out the users and roles of etcd */
     bool needs_history;        /* also load the older versions of keys */
     const struct meter *meter; /* may be NULL */
 };

@@ -68,6 +68,18 @@ class Case(unittest.TestCase):
         while watch.sock.recv(4096):
             pass
 
+    def replace(self, last=None):
+        """Replace the secret, and return the old one."""
+        old, new = self.c.secret, self.c.new_secret()
+        self.c.install(old, new)
+        self.c.install(new, old)
+        self.c.install(new, at=last)
+        self.c.hurry_until(
+            lambda: len(json.loads(self.command("rights", "--json").stdout)["secrets"]) == 1, "the record"
+        )
+        self.c.wait_caught_up()
+        return old
+
 
 class Expiry(Case):
     def set_day(self, day):
@@ -127,17 +139,6 @@ class Expiry(Case):
 
 
 class NewSecret(Case):
-    def replace(self, last=None):
-        old, new = self.c.secret, self.c.new_secret()
-        self.c.install(old, new)
-        self.c.install(new, old)
-        self.c.install(new, at=last)
-        self.c.hurry_until(
-            lambda: len(json.loads(self.command("rights", "--json").stdout)["secrets"]) == 1, "the record"
-        )
-        self.c.wait_caught_up()
-        return old
-
     def test_stolen_disk_opens_nothing(self):
         """Its key would let a thief make a token for any user. We let a node on that disk make one."""
         self.start(1)
@@ -220,6 +221,39 @@ class OldCredentials(Case):
                 self.c.wait_ready()
                 self.assertEqual(status_at(self.node, login), status)
                 self.node.wipe()
+
+    def test_restore_refuses_a_dropped_secret(self):
+        """The cluster would take that for an operator who has gone back to it, and trust it again."""
+        self.start(1, start=False)
+        archive = self.c.flags["archive"] = self.c.dir + "/archive"
+        self.c.start()
+        self.add("leaked", "--admin")
+        before = re.search(r"revision (\d+)", self.command("put", "/a", "1").output)[1]
+        self.command("put", "/a", "2")
+        old = self.replace()
+        self.command("backup", "nightly")
+        wait_for(lambda: self.node.status()["archive"]["ok"], "a complete archive")
+        self.assertEqual(self.node.stop(), 0)
+        self.node.wipe()
+        earlier = [archive, "--at", before]
+        sources = (["nightly", "--old-logins"], ["nightly", "--without-users"], [archive], earlier)
+        sources += ([*earlier, "--without-users"],)
+        for lines in ([old], [self.c.secret, old]):
+            self.c.write(self.node.name, lines)
+            for source in sources:
+                with self.subTest(source, n_lines=len(lines)):
+                    said = self.restore(*source, status=1).stderr
+                    self.assertRegex(
+                        said, rf"line {len(lines)} of \S+ has the secret .*, which the cluster has dropped"
+                    )
+                    self.assertFalse(os.path.exists(self.node.data))
+        self.restore(*earlier, "--old-logins")
+        self.node.wipe()
+        self.c.write(self.node.name, [self.c.secret])
+        self.restore("nightly", "--old-logins")
+        self.node.start()
+        self.c.wait_ready()
+        self.assertEqual([status_at(self.node, secret.issue("root")) for secret in (self.c.secret, old)], [404, None])
 
     def test_forgotten_password_does_not_come_alive(self):
         self.start(1, start=False)

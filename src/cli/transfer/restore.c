@@ -20,6 +20,7 @@
 #include "src/cli/local_time.h"
 #include "src/cli/terminal.h"
 #include "src/kv/users.h"
+#include "src/modules/tls/secret.h"
 #include "src/os/vfs.h"
 
 /* --- reading the state --- */
@@ -36,41 +37,13 @@ static void removals_release(struct removals *r)
     buf_release(&r->list);
 }
 
-/* Like source_read, but without the logins and rights that the archive shows to
- * have been removed later. */
-static int read_without_removed(struct source *s, bool has_secret,
-                                struct removals *removed, struct errmsg *em)
-{
-    AUTO(last_users_release) struct last_users last = {};
-
-    last_users_read(&s->query, &last);
-    int rc = source_read(s, em);
-
-    if (rc == 0) {
-        removed->is_unsure =
-            !last_users_apply(&last, &s->state, !has_secret, &removed->list);
-        removed->why = last.why;
-    }
-    return rc;
-}
-
-/* Load the state. With --without-users, drop its users. */
-static int read_state(struct source *s, bool has_secret,
-                      struct removals *removed, struct errmsg *em)
+/* Like source_read, but an error has advice for a directory of another kind. */
+static int read_source(struct source *s, struct errmsg *em)
 {
     const char *from = s->query.dir;
-    bool checks_logins =
-        !s->is_backup && !s->c->old_logins && !s->c->without_users;
     enum vfs_kind kind;
+    int rc = source_read(s, em);
 
-    s->query.lists_all = true;
-    local_time_announce("--at", s->c->at, s->query.at.second);
-    int rc = checks_logins ? read_without_removed(s, has_secret, removed, em)
-                           : source_read(s, em);
-
-    if (rc == 0 && s->c->without_users) {
-        (void)kvstore_load_users(s->state.store, (struct bytes){});
-    }
     if (rc < 0 && vfs_stat(vfs_posix(), from, &kind) == 0 && kind == VFS_DIR &&
         !archive_exists(vfs_posix(), from)) {
         const struct errmsg why = *em;
@@ -82,6 +55,72 @@ static int read_state(struct source *s, bool has_secret,
                            why.text);
     }
     return rc;
+}
+
+/* A cluster whose nodes have a dropped secret trusts it again, because the
+ * operator may have dropped it too early (src/modules/auth/secret_record.h). At
+ * a restore, it is more likely a file from old settings, and the secret may
+ * have leaked. So we refuse the file at `path` if it has such a line. If we
+ * cannot read the file, the operator has yet to install it. */
+static int check_secret(const struct source *s, const struct last_users *last,
+                        const char *path, struct errmsg *em)
+{
+    const struct users *u = kvstore_users(s->state.store);
+    struct secret *secret;
+    int rc = 0;
+
+    if (path == nullptr || secret_load(path, &secret, nullptr) < 0) {
+        return 0;
+    }
+    for (size_t line = 0; line < SECRET_LINES_MAX && rc == 0; line++) {
+        uint64_t id = secret_line_id(secret, line);
+        bool was_dropped =
+            u != nullptr && secret_set_has(&u->secrets.dropped, id);
+
+        if (was_dropped || last_users_have_dropped(last, id)) {
+            rc = errmsg_text(
+                em, ERR_REFUSED,
+                "nothing was restored: line %zu of %s has the secret \"%s\", "
+                "which the cluster has dropped. Whoever has it could log in as "
+                "root again. Install the cluster's present secret, or a new "
+                "one from raftexample secret%s",
+                line + 1, path, secret_name_of(id).text,
+                was_dropped ? "" : ". To trust it again, add --old-logins");
+        }
+    }
+    secret_free(secret);
+    return rc;
+}
+
+/* Load the state, without the logins and rights that an archive shows to have
+ * been removed later. With --without-users, drop all users. `secret` is the
+ * path in the new member's --secret, or NULL. */
+static int read_state(struct source *s, const char *secret,
+                      struct removals *removed, struct errmsg *em)
+{
+    bool reads_ends = !s->is_backup && !s->c->old_logins &&
+                      (!s->c->without_users || secret != nullptr);
+    AUTO(last_users_release) struct last_users last = {};
+
+    s->query.lists_all = true;
+    local_time_announce("--at", s->c->at, s->query.at.second);
+    if (reads_ends) {
+        last_users_read(&s->query, &last);
+    }
+    int rc = read_source(s, em);
+
+    rc = rc < 0 ? rc : check_secret(s, &last, secret, em);
+    if (rc < 0) {
+        return rc;
+    }
+    if (s->c->without_users) {
+        (void)kvstore_load_users(s->state.store, (struct bytes){});
+    } else if (reads_ends) {
+        removed->is_unsure = !last_users_apply(
+            &last, &s->state, secret == nullptr, &removed->list);
+        removed->why = last.why;
+    }
+    return 0;
 }
 
 /* Append the flags that another command needs to read an archive as we do. */
@@ -333,7 +372,7 @@ static int restore_member(const struct command_line *c, const struct options *o,
     }
     source_open(&s, c);
     s.scratch_dir = o->data_dir;
-    rc = read_state(&s, o->client_tls.secret != nullptr, &removed, em);
+    rc = read_state(&s, o->client_tls.secret, &removed, em);
     if (rc == 0 && s.backup.needs_auth) {
         rc = restore_enable_users(s.state.store, em);
         rc = rc < 0 ? errmsg_prefix(em, rc, "%s", s.query.dir) : 0;
@@ -406,7 +445,7 @@ static int restore_snapshot(const struct command_line *c, struct errmsg *em)
 
     source_open(&s, c);
     s.scratch_dir = dir;
-    rc = read_state(&s, false, &removed, em);
+    rc = read_state(&s, nullptr, &removed, em);
     if (rc == 0 && !s.is_backup) {
         rc = confirm_logins(&s, &removed, em);
     }
