@@ -451,6 +451,7 @@ class Members(unittest.TestCase):
                 (old.id, 5, old.url, "belongs to a removed member"),
                 (old.id, 4, "ftp://db4", "is not a peer URL"),
                 (old.id, 4, other.url, "already"),
+                (9, 4, copy.url, "member replace %s %d 4 %s" % (url, old.id, copy.url)),
                 (5, 6, "http://127.0.0.1:1", "member add %s 6 http://127.0.0.1:1" % url),
             ):
                 self.assertIn(says, command("member", "replace", url, old_id, new_id, peer_url, status=1))

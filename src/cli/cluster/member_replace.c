@@ -170,11 +170,40 @@ static int take_url(struct replacement *r, struct errmsg *em)
                   : cluster_check_new(r->members, r->new_id, word, r->url, em);
 }
 
+/* Call this if the new member has joined, and we find no old one. Either the
+ * replacement is finished, or the old member's name is mistyped. If another
+ * member is down, the operator has probably meant that one, so we refuse. */
+static int check_none_is_down(const struct replacement *r, struct errmsg *em)
+{
+    for (size_t i = 0; i < r->s.n_members; i++) {
+        const struct survey_member *m = &r->s.members[i];
+        AUTO_BUF ids = {};
+
+        if (m == r->successor || m->listed.is_guest || m->status != nullptr) {
+            continue;
+        }
+        buf_printf(&ids, "%" PRIu64, m->listed.id);
+        if (r->new_id != 0) {
+            buf_printf(&ids, " %" PRIu64, r->new_id);
+        }
+        return errmsg_text(
+            em, ERR_INVALID,
+            "there is no old member %s to remove, but member %s does not "
+            "answer. If you mean that one, run raftexample member replace %s "
+            "%s %s",
+            r->name, m->listed.label, r->c->to.url, buf_cstr(&ids), r->url);
+    }
+    return 0;
+}
+
 /* Refuse mistyped ids. */
 static int check_ids(const struct replacement *r, struct errmsg *em)
 {
-    if (r->old != nullptr || r->successor != nullptr) {
+    if (r->old != nullptr) {
         return 0;
+    }
+    if (r->successor != nullptr) {
+        return check_none_is_down(r, em);
     }
     return errmsg_text(
         em, ERR_INVALID,
@@ -219,7 +248,7 @@ static int check_name(const struct replacement *r, struct errmsg *em)
             "without one, run raftexample member remove %s %s",
             r->url, r->successor->listed.label, r->c->to.url, r->name);
     }
-    return 0;
+    return r->old == nullptr && is_member ? check_none_is_down(r, em) : 0;
 }
 
 /* --- instructions for the operator --- */
