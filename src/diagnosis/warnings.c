@@ -165,13 +165,14 @@ static void warn_of_members(const struct survey *s, struct diagnosis *v)
     }
 }
 
-/* A cluster also has two voters while the third is being replaced. And the
- * advice to add one can only be followed while both are up. */
+/* A cluster also has two voters while the third is being replaced. The leader
+ * must warn too, because it may have added the third before the asked member
+ * knows. And the advice to add one can only be followed while both are up. */
 static void warn_of_two_voters(const struct survey *s, struct diagnosis *v)
 {
     if (s->own->is_full || s->own->warning[0] == '\0' ||
-        !diagnosis_can_write(s) || s->is_changing ||
-        member_lists_count_vacant(s) > 0) {
+        !diagnosis_can_write(s) || s->leader->warning[0] == '\0' ||
+        s->is_changing || member_lists_count_vacant(s) > 0) {
         return;
     }
     struct diagnosis_warning *w = diagnosis_add_warning(v);

@@ -260,6 +260,14 @@ static const struct row rows[] = {
      "Member 3 is fetching its data",
      STOPS,
      {UP_STAY, UP_STAY, "fetching its data"}},
+    {"wiped: the leader has added its new id, and we have not",
+     {",\"leader\":2,\"commit\":8" SEATED TWO TWO_VOTERS ",\"vacant\":1",
+      MISSES("connection") ",\"leader\":2,\"commit\":9" SEATED THIRD(LEARNER)
+          ARRIVING},
+     .severity = DIAGNOSIS_WARN,
+     "Member 3 is fetching its data",
+     STOPS,
+     {UP_STAY, UP_STAY, "fetching its data"}},
     {"wiped: it misses a poll between its two ids",
      {FOLLOWS RESTART(NEEDED, NEEDED, GONE) SEATED TWO TWO_VOTERS ARRIVING
       ",\"vacant\":1,\"list\":\"http://m1:1,http://m2:1,http://m3:1\"",
