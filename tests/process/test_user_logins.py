@@ -9,9 +9,11 @@ import tempfile
 import threading
 import unittest
 
+from tests.lib.python.archives import bases_in
 from tests.lib.python.commands import run
 from tests.lib.python.raw_http import Closed, Conn, http, request_bytes
 from tests.lib.python.secret import Secret, SecretCluster, openssl
+from tests.lib.python.terminal import at_terminal
 from tests.lib.python.tls import strict_context
 from tests.lib.python.waiting import wait_for
 
@@ -446,6 +448,88 @@ class OwnCluster(Case):
         self.command("restore", archive, "--at", late, *node.command()[1:], env={})
         self.c.start()
         self.assertEqual([self.status(login, "PUT", "/a") for login in logins], [204, 401, 204, 401])
+
+    def check_question(self, source, reason, names):
+        """The restore must ask whether the login files of these users may come back, for this reason."""
+        node = self.c.listed[0]
+        restore = ("restore", source, *node.command()[1:])
+        said = self.command(*restore, env={}, status=1)
+        self.assertRegex(said, "cannot tell which logins were removed later: .*" + reason)
+        self.assertEqual(re.findall(r"\n  (\w+): the file", said), names)
+        self.assertIn("add --old-logins", said)
+        self.assertEqual(at_terminal(*restore, answer=lambda: b"n\n")[0], 1)
+        self.assertFalse(os.path.exists(node.data))
+        self.assertEqual(at_terminal(*restore, answer=lambda: b"y\n")[0], 0)
+        node.wipe()
+        self.assertIn("\n  leaves: the file", self.command(*restore, "--old-logins", env={}))
+        node.wipe()
+        self.assertNotIn("the file", self.command(*restore, "--without-users", env={}))
+        node.wipe()
+
+    def test_restore_asks_if_a_fork_lacks_a_login(self):
+        """Copies of one machine go on as the same cluster. The archive shows what a fork has removed, but
+        not where the forks parted, so it cannot tell whether one has ever had a user that it lacks."""
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        self.start(1, archive=archive)
+        node = self.c.listed[0]
+        for name in ("stays", "leaves"):
+            self.add(name, "--write", "/a")
+        self.command("put", "/a", "shared")
+        self.assertEqual(node.stop(), 0)
+        image = shutil.move(node.data, self.path("image"))
+        changes = {
+            "keeps": ["rights"],
+            "removes": ["user", "remove", "leaves"],
+            "adds": ["user", "add", "newer", "--admin"],
+        }
+        folders = {}
+        for fork, change in changes.items():
+            shutil.copytree(image, node.data)
+            self.c.flags["archive"] = own = self.path(fork)
+            self.c.start()
+            # The forks must overlap. Otherwise one could have followed the other after a gap.
+            self.c.hurry_until(lambda own=own: bases_in(own), "a full backup")
+            self.command("put", "/a", fork)
+            self.command(*change)
+            self.command("put", "/a", "last")
+            self.lose_data()
+            (folder,) = glob.glob(own + "/*/*")
+            folders[fork] = shutil.copytree(folder, os.path.join(archive, os.path.relpath(folder, own)))
+        self.assertIn("several timelines", self.command("export", archive, env={}, status=1))
+
+        said = self.command("restore", folders["keeps"], *node.command()[1:], env={})
+        self.assertIn("\n  leaves: the whole user", said)
+        self.assertEqual(re.findall(r"\n  (\w+): the file", said), ["stays"])
+        node.wipe()
+        self.check_question(folders["adds"], "lacks some of them", ["newer", "stays"])
+
+    def test_restore_asks_if_it_cannot_read_a_later_timeline(self):
+        """That timeline has removed a user."""
+        archive = self.enterContext(tempfile.TemporaryDirectory())
+        self.start(1, archive=archive)
+        for name in ("stays", "leaves"):
+            self.add(name, "--write", "/a")
+        self.command("put", "/a", "1")
+        self.lose_data()
+        (first,) = os.listdir(archive)
+        self.command("restore", archive, *self.c.listed[0].command()[1:], env={})
+        self.c.start()
+        self.command("put", "/a", "2")
+        self.command("user", "remove", "leaves")
+        self.lose_data()
+        (second,) = set(os.listdir(archive)) - {first}
+
+        def make_unreadable(path):
+            """Permissions would not stop root, but a link to itself does."""
+            os.rename(path, self.enterContext(tempfile.TemporaryDirectory()) + "/away")
+            os.symlink(os.path.basename(path), path)
+
+        for pattern in ("", "/*", "/*/*.gz"):
+            with self.subTest(pattern), tempfile.TemporaryDirectory() as copy:
+                shutil.copytree(archive, copy, dirs_exist_ok=True)
+                for path in glob.glob(f"{copy}/{second}{pattern}"):
+                    make_unreadable(path)
+                self.check_question(f"{copy}/{first}", second, ["leaves", "stays"])
 
     def test_automatic_restore_keeps_the_removals_of_a_cluster_on_other_machines(self):
         archive = self.enterContext(tempfile.TemporaryDirectory())
