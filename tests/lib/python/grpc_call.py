@@ -7,7 +7,7 @@ import subprocess
 def grpc(port, method, message, *headers, size=None):
     """Call a method, and return the headers and trailers of the response. With `size`, announce
     a message of that many bytes, of which `message` is only the beginning."""
-    return subprocess.run(
+    with subprocess.Popen(
         [
             "curl",
             "-s",
@@ -25,7 +25,16 @@ def grpc(port, method, message, *headers, size=None):
             "@-",
             "http://127.0.0.1:%d/%s" % (port, method),
         ],
-        input=b"\0" + (size or len(message)).to_bytes(4, "big") + message,
+        stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
-        check=False,
-    ).stdout.decode()
+    ) as curl:
+        curl.stdin.write(b"\0" + (size or len(message)).to_bytes(4, "big") + message)
+        curl.stdin.close()
+        fields = b""
+        for line in curl.stdout:
+            fields += line
+            # A head with a status is the whole response. If it comes while curl 7.88 is still
+            # sending, curl only ends at the node's next frame, which is a PING after 45 s.
+            if line == b"\r\n" and b"grpc-status:" in fields:
+                curl.kill()
+        return fields.decode()
