@@ -26,6 +26,24 @@ def ask(node, method, path, headers, body=None):
     return http(node.port, method, path, body, headers, tls=node.cluster.stranger)
 
 
+class Asker(contextlib.ExitStack):
+    """Like ask, but with one login, and on one connection until the node closes it. A TLS handshake
+    costs far more than a request."""
+
+    def __init__(self, node, login):
+        super().__init__()
+        self.node, self.login, self.conn = node, login, None
+
+    def ask(self, method, path, headers):
+        self.conn = self.conn or self.enter_context(Conn(self.node.port, tls=self.node.cluster.stranger))
+        self.conn.send(request_bytes(method, path, None, headers | self.login, close=False))
+        answer = self.conn.response(head=method == "HEAD")
+        if answer.headers.get("connection") == "close":
+            self.close()
+            self.conn = None
+        return answer
+
+
 def pass_of(node, name):
     answer = ask(node, "GET", "/", PASS | basic(name))
     assert answer.status == 200, answer
@@ -60,15 +78,16 @@ class Passes(unittest.TestCase):
 
     def assert_opens_nothing_else(self, node, login):
         """Each route must answer the pass as it answers a token that is not valid."""
-        wrong = {"Authorization": "Bearer 1.2.3"}
+        holder = self.enterContext(Asker(node, login))
+        forger = self.enterContext(Asker(node, {"Authorization": "Bearer 1.2.3"}))
         opened = set()
         for method, path, headers in routes.requests():
             # The health checks are public, and wait for a majority. A stream of watches never ends.
             if path.startswith(("/health", "/readyz", "/v3/watch")):
                 continue
-            answer = ask(node, method, path, headers | login)
+            answer = holder.ask(method, path, headers)
             self.assertNotRegex(answer.body, b"payroll|" + routes.VALUE.encode(), (method, path, headers))
-            if answer.status != 401 and ask(node, method, path, headers | wrong).status == 401:
+            if answer.status != 401 and forger.ask(method, path, headers).status == 401:
                 opened.add((method, path, headers.get("Accept")))
         self.assertEqual(opened, {("GET", "/", CLUSTER["Accept"]), ("GET", "/", IDENTITY["Accept"])})
 
