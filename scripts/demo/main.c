@@ -100,6 +100,7 @@ int main(int argc, char **argv)
     sim_cluster_init(&c, &(struct sim_options){
                              .n = NODES,
                              .seed = (uint64_t)time(NULL),
+                             .tick_ms = 1000,
                              .level = 3,
                              .level_is_default = true,
                              .history_ticks = UINT64_MAX / 2,

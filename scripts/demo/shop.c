@@ -12,8 +12,7 @@
 #include "src/kv/kvstore.h"
 
 #define MINUTE 60
-#define TICKS  10 /* in a second */
-#define OPENED 10 /* second in which the shop opens, after the election */
+#define OPENED 10 /* second in which the shop opens */
 #define RULES  50
 #define KINDS  9
 #define SIZES  8
@@ -251,7 +250,7 @@ void shop_open(struct sim_cluster *c)
         for (uint64_t id = 1; id <= c->o.n; id++) {
             c->nodes[id].wall_s = s.opened_at + (uint64_t)second;
         }
-        sim_run(c, TICKS);
+        sim_run(c, 1);
         if (second < OPENED) {
             continue;
         }

@@ -11,7 +11,8 @@
 
 #define SHOP_SECONDS 3600
 
-/* Let the hour pass. The clocks of the nodes must be SHOP_SECONDS behind. */
+/* Let the hour pass. The clocks of the nodes must be SHOP_SECONDS behind, and a
+ * tick must be one second. */
 void shop_open(struct sim_cluster *c);
 
 #endif /* SCRIPTS_DEMO_SHOP_H */
