@@ -186,6 +186,9 @@ class DeadNodes(Accidents):
 
     @on_both_clusters
     def test_outage_is_among_the_events(self):
+        # The survivor can only tell when a member went if it has seen the connection at one of its ticks.
+        self.wait_all_up(self.open_tabs(self.c))
+        self.cluster.pass_time(1)
         self.a.kill()
         self.b.kill()
         self.cluster.pass_time(30)
