@@ -78,7 +78,9 @@ const aboutKey = (key, text) => (key === undefined || key === chosen?.key ? text
 
 /* A denial comes last, because it may end with a command to copy. */
 const refusalText = (error) =>
-    isDenial(error) ? `Nothing was written. ${errorText(error)}` : `${errorText(error)}. Nothing was written.`;
+    isDenial(error)
+        ? `Nothing was written. ${error.wayOn ?? ''}${errorText(error)}`
+        : `${errorText(error)}. Nothing was written.`;
 
 function showFailure({key, conflict}, error) {
     if (error instanceof Outdated && error.isDone) {

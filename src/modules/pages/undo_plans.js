@@ -89,6 +89,9 @@ async function previewUndo(area, selected, keys) {
     return previews;
 }
 
+/* One key that the user may not write refuses the whole undo. The node's advice needs an administrator. */
+const UNDO_OF_FEWER_KEYS = 'To undo only keys that you may write, choose one of them or their folder. ';
+
 const keptText = (n) =>
     n === 0
         ? ''
@@ -110,7 +113,9 @@ function leasedText(lines) {
 const undoPlan = (area, selected, {keys, when, title}) => ({
     async prepare() {
         showMessage('Reading what would change');
-        const found = await previewUndo(area, selected, keys);
+        const found = await previewUndo(area, selected, keys).catch((error) => {
+            throw keys.length > 1 ? Object.assign(error, {wayOn: UNDO_OF_FEWER_KEYS}) : error;
+        });
         const writes = found.flatMap(writesOf);
         const lines = found.flatMap(({all}) => all);
         const leased = lines.filter(({isLeased}) => isLeased);

@@ -592,6 +592,7 @@ class LimitedRights(Pressing):
         self.next_second()
         self.start()
         self.go(at=begin)
+        return begin
 
     def values(self):
         return [self.node.get("/%d/a" % i, headers=basic("anna")).body for i in (1, 2)]
@@ -609,9 +610,10 @@ class LimitedRights(Pressing):
     @on_both_clusters
     def test_refusal_names_the_key(self):
         add_user(self.node, "carla", read=["/"], write=["/1/"])
-        self.change_folders(2)
+        begin = self.change_folders(2)
         self.press("#undo")
         self.assertRegex(self.text("#message"), r"^Nothing was written\. .*carla may not write /2/a\b")
+        self.assertRegex(self.text("#message"), "choose one of them or their folder.* grant carla --write /2/a$")
         self.carry_out(self.to_delete_folder())
         self.assertRegex(
             self.text("#message"), r"^Nothing was written\. .*carla may not write all keys that begin with /2/"
@@ -620,3 +622,7 @@ class LimitedRights(Pressing):
         self.carry_out(Button("#delete", None, None, True))
         self.assertRegex(self.text("#message"), r"^Nothing was written\. .*carla may not write /2/a\b")
         self.assertEqual(self.values(), [b"bad", b"bad"])
+        self.folder = "/1/"
+        self.go("", at=begin)
+        self.carry_out(Button("#restore", None, None, True))
+        self.assertEqual(self.values(), [b"new", b"bad"])
