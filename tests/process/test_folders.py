@@ -175,6 +175,17 @@ class Export(WithFolder):
             self.assertIn("1 written", self.deploy({"run": b"1", **keys}).stdout)
             self.assertEqual(os.stat(self.path("run")).st_mode & 0o777, mode)
 
+    def test_marks_that_an_older_export_has_made_into_files(self):
+        """Release 0.9 takes a mark for an ordinary key. The last mark here is somebody else's file."""
+        mark = ".raftexample-executable"
+        files = {"run": b"1", "run" + mark: b"", "sub/gone": b"1", "sub/gone" + mark: b"", "x": b"1", "x" + mark: b"1"}
+        listed = "".join('{"key":"%s"}\n' % name for name in ["/c/", "sub/", *files])
+        write_files(self.dir, {**files, LIST: listed.encode()})
+        self.assertIn("1 written, 3 deleted", self.deploy({"run": b"1", "run" + mark: b"", "x": b"1"}).stdout)
+        self.assertCountEqual(os.listdir(self.dir), [LIST, "run", "x", "x" + mark])
+        self.assertEqual(read_tree(self.dir)["run"], (b"1", True))
+        self.assertIn("0 written, 0 deleted", self.export().stdout)
+
     def test_file_that_replaces_a_deleted_executable_is_none(self):
         self.deploy({"run": b"1", "run.raftexample-executable": b"", "run2": b"1"})
         run("del", self.url, "/c/run", status=0)

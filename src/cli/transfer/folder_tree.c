@@ -201,6 +201,13 @@ static bool take_listed(struct folder_tree *t, struct bytes name,
 
     if (folder_name_problem(marked) == nullptr) {
         find_or_add(t, marked)->was_executable = true;
+        /* Release 0.9 exports a mark as an empty file, and lists it with the
+         * same line. If that file is there, it is ours to delete. */
+        struct folder_entry *file = find_or_add(t, name);
+
+        file->is_ours = file->is_in_doubt = true;
+        file->planned_size = 0;
+        file->planned_crc = crc32c(0, "", 0);
         return true;
     }
     /* We delete what the list names, so it gets the same checks as a key. */

@@ -43,8 +43,9 @@ struct folder_entry {
     /* The file may be executable because of an earlier mark. If it is so for
      * another reason, that is the operator's choice, and we keep it. */
     bool was_executable;
-    /* The export that was about to make this file has crashed. The file is only
-     * ours if it has this size and checksum. */
+    /* The list does not prove that an export has made this file, for example
+     * because that export has crashed. The file is only ours if it has this
+     * size and checksum. */
     bool is_in_doubt;
     uint64_t planned_size;
     uint64_t planned_crc;
