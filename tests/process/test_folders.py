@@ -160,6 +160,14 @@ class Export(WithFolder):
             self.assertIn("has a lease: /c/lock\n", r.stderr)
             self.assertEqual(os.listdir(self.dir), [LIST])
 
+    def test_prefix_whose_keys_are_no_files(self):
+        self.set_keys({"": b"", "gone.raftexample-executable": b""})
+        self.node.put("/l/lock", b"me", headers=TTL)
+        for prefix in "/c/", "/l/":
+            self.assertIn(
+                "only keys that are no files begin with " + prefix, self.export(prefix=prefix, status=1).stderr
+            )
+
     def test_equal_files_are_taken_over(self):
         files = {"a": b"1", "sub/b": b"1", "gone": b"1"}
         write_files(self.dir, files)

@@ -168,7 +168,7 @@ static int print_keys(const struct command_line *c, key_source *source,
 struct collector {
     struct key_prefix prefix;
     struct change_line line;
-    struct folder_tree *tree;
+    struct export_folder *f;
     struct buf leased; /* a line for each key that we leave out */
 };
 
@@ -190,14 +190,15 @@ static int collect_line(void *collector, struct bytes line, struct errmsg *em)
     }
     struct bytes name = {l->key.data + prefix.len, l->key.len - prefix.len};
 
+    k->f->has_any_key = true;
     /* Locks and registrations come and go, and belong to no deployment. */
     if (l->ttl > 0 || l->has_expired) {
         buf_append_str(&k->leased, "no file, because it has a lease: ");
         key_text_put(&k->leased, buf_bytes(&l->key));
         buf_append_byte(&k->leased, '\n');
     } else {
-        folder_tree_add_key(k->tree, name, buf_bytes(&l->value));
-        meter_count(&progress_line, "reading", k->tree->n_keys, 0, "keys");
+        folder_tree_add_key(&k->f->tree, name, buf_bytes(&l->value));
+        meter_count(&progress_line, "reading", k->f->tree.n_keys, 0, "keys");
     }
     return 0;
 }
@@ -206,9 +207,9 @@ static int collect_line(void *collector, struct bytes line, struct errmsg *em)
  * cluster from which the files are. To find out, we ask again, with the
  * position that the last export has saved. */
 static int collect(const struct command_line *c, key_source *source,
-                   struct export_folder *f, struct collector *k,
-                   struct errmsg *em)
+                   struct collector *k, struct errmsg *em)
 {
+    struct export_folder *f = k->f;
     int rc = source(c, &f->position, collect_line, k, em);
 
     if (rc < 0 || f->tree.n_keys > 0 || c->at != nullptr ||
@@ -219,12 +220,13 @@ static int collect(const struct command_line *c, key_source *source,
     buf_reset(&k->leased);
     rc = source(c, &f->position, collect_line, k, em);
     f->is_same_history = rc == 0;
-    return rc == 0 ? 0
-                   : errmsg_prefix(em, rc,
-                                   "no key begins with %s, but the files in %s "
-                                   "stay, because this may not be the cluster "
-                                   "that they are from",
-                                   c->prefix, f->path);
+    return rc == 0
+               ? 0
+               : errmsg_prefix(em, rc,
+                               "%s %s, but the files in %s "
+                               "stay, because this may not be the cluster "
+                               "that they are from",
+                               export_folder_why_empty(f), c->prefix, f->path);
 }
 
 static void print_result(const struct export_folder *f)
@@ -238,12 +240,12 @@ static int write_files(const struct command_line *c, key_source *source,
                        struct errmsg *em)
 {
     struct export_folder f;
-    struct collector k = {.tree = &f.tree};
+    struct collector k = {.f = &f};
     int rc = export_folder_open(&f, c->into, c->prefix, em);
 
     key_prefix_init(&k.prefix, c->prefix);
     change_line_init(&k.line);
-    rc = rc < 0 ? rc : collect(c, source, &f, &k, em);
+    rc = rc < 0 ? rc : collect(c, source, &k, em);
     rc = rc < 0 ? rc : export_folder_write(&f, em);
     progress_line_clear();
     (void)fputs(buf_cstr(&k.leased), stderr);

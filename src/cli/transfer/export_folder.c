@@ -494,16 +494,22 @@ void export_folder_close(struct export_folder *f)
     xfree(f->path);
 }
 
+const char *export_folder_why_empty(const struct export_folder *f)
+{
+    return f->has_any_key ? "only keys that are no files begin with"
+                          : "no key begins with";
+}
+
 /* We empty a folder only if its keys have been deleted. Otherwise the prefix is
  * mistyped, or we have asked a new cluster or the wrong one. */
 static int check_keys(struct export_folder *f, struct errmsg *em)
 {
     if (f->tree.n_keys == 0 && !f->is_same_history) {
         return errmsg_text(em, ERR_NOT_FOUND,
-                           "no key begins with %s, so nothing was changed: "
+                           "%s %s, so nothing was changed: "
                            "check the prefix and the cluster, or delete the "
                            "files in %s yourself",
-                           f->tree.prefix, f->path);
+                           export_folder_why_empty(f), f->tree.prefix, f->path);
     }
     folder_tree_check(&f->tree);
     if (f->tree.problems.len > 0) {

@@ -20,6 +20,7 @@ struct export_folder {
      * proved. */
     struct log_position position;
     bool is_same_history;
+    bool has_any_key; /* if only one that is no file, such as a lock */
 
     /* If this is set, we call it before each change on the disk. Tests use it
      * to make that change fail with -errno, or to end the process there. If
@@ -37,6 +38,9 @@ struct export_folder {
 MUST_CHECK int export_folder_open(struct export_folder *f, const char *path,
                                   const char *prefix, struct errmsg *em);
 void export_folder_close(struct export_folder *f);
+
+/* Return why f->tree has no keys, in words that the prefix can follow. */
+const char *export_folder_why_empty(const struct export_folder *f);
 
 /* Make the folder equal to the keys in f->tree, and create it if necessary.
  *
