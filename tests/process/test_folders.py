@@ -364,6 +364,22 @@ class Import(WithFolder):
         self.assertIn("a.raftexample-executable: the name is reserved", self.load(status=1).stderr)
         self.assertEqual(stored(self.node), {})
 
+    def test_names_are_not_glued_to_the_new_prefix(self):
+        for key, flags, result in (
+            ("app/a", ["--to", "/c"], None),
+            ("app/a", ["--from", "app/", "--to", "/c"], None),
+            ("/app/a", ["--from", "/app/", "--to", "/c"], None),
+            ("/app/a", ["--to", "/c"], b"/c/app/a"),
+            ("app/a", ["--from", "app", "--to", "/c"], b"/c/a"),
+            ("/app1", ["--from", "/app", "--to", "/c"], b"/c1"),
+        ):
+            with self.subTest(key=key, flags=flags):
+                delete_all(self.node)
+                line = json.dumps({"key": key, "value": "1"})
+                r = run("import", self.url, "-", *flags, stdin=line, status=0 if result else 1)
+                self.assertEqual(list(stored(self.node)), [result] if result else [])
+                self.assertEqual("let --to end in a slash" in r.stderr, result is None)
+
     def test_plan_speaks_of_modes_and_has_no_values(self):
         self.set_keys({"env": b"old secret", "run": b"1", "stop": b"1", "stop.raftexample-executable": b""})
         write_files(self.dir, {"env": b"new secret", "run": b"1", "stop": b"1"})

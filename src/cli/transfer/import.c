@@ -103,6 +103,17 @@ static int take_file(void *import, const struct import_entry *e,
     return 0;
 }
 
+/* Return whether `rest`, which is a whole name in its folder, would run into
+ * the last word of --to. "/a" and "b" would give "/ab". */
+static bool lacks_slash(const struct import *im, struct bytes rest)
+{
+    const struct command_line *c = im->c;
+
+    return (c->from == nullptr || text_ends_in(c->from, "/")) &&
+           c->target != nullptr && !text_ends_in(c->target, "/") &&
+           !text_starts_with(rest, "/");
+}
+
 /* Implements import_key_cb. */
 static int take_line(void *import, struct change_line *l, struct errmsg *)
 {
@@ -119,6 +130,10 @@ static int take_line(void *import, struct change_line *l, struct errmsg *)
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key would get two slashes in a row: let --from end "
                        "in a slash");
+    } else if (lacks_slash(im, rest)) {
+        (void)snprintf(l->problem, sizeof(l->problem),
+                       "its key would follow --to without a slash: let --to "
+                       "end in a slash");
     } else if (l->has_expired) {
         im->n_expired++;
     } else {
