@@ -1,7 +1,7 @@
 /* We create files so that only their owner can read them. But with `>FILE` it
  * is the shell that creates the file, and usually everybody may read it then.
- * So commands that print credentials, or the values of all keys, call this
- * function first. */
+ * So commands that print credentials, or values from many keys or revisions,
+ * call this function first. */
 
 #ifndef SRC_OS_PRIVATE_STDOUT_H
 #define SRC_OS_PRIVATE_STDOUT_H

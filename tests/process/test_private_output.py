@@ -1,4 +1,4 @@
-"""A file that the shell creates for credentials, or for the values of all keys, is hidden from other users."""
+"""A file that the shell creates for credentials, or for the values of many keys, is hidden from other users."""
 
 import os
 import shutil
@@ -18,12 +18,19 @@ PRIVATE = [
     "raftexample export ./saved",
     "raftexample changes --since 1",
     "raftexample changes ./archive --since 1 --json",
+    "raftexample blame /db/password",
+    "raftexample undo /db/ --to 1 --dry-run --json",
+    "raftexample undo /db/ --to 1 --from ./archive --dry-run --json",
+    "raftexample import lines --dry-run --json",
     "raftexample-dump db1",
     "raftexample user add anna --read /db/ --password",
 ]
 PUBLIC = [
     "raftexample get /db/password",
     "raftexample ls",
+    "raftexample ls --json",
+    "raftexample undo /db/ --to 1 --dry-run",
+    "raftexample import lines --dry-run",
     "raftexample status",
     "raftexample backup copy",
     "raftexample export /db/ --into files",
@@ -45,6 +52,7 @@ class Redirections(unittest.TestCase):
             "RAFTEXAMPLE_SECRET": self.c.secret.path,
         }
         self.shell("raftexample put /db/password %s && raftexample backup saved" % SECRET)
+        self.shell("""echo '{"key":"/db/password","value":"new"}' >lines""")
         wait_for(lambda: node.status()["archive"].get("revision", 0) > 1, "the archive")
 
     def shell(self, script, status=0):
@@ -74,6 +82,13 @@ class Redirections(unittest.TestCase):
         self.shell(
             "raftexample view saved --port %d >out & until grep -q token= out; do kill -0 $! || exit; sleep 0.01; done; "
             "kill $!; wait" % free_port()
+        )
+        self.assertEqual(self.mode(), 0o600)
+
+    def test_watch(self):
+        self.shell(
+            "raftexample watch /db/ >out & until grep -q new out; do kill -0 $! || exit; raftexample put /db/a new; done; "
+            "kill $!; wait"
         )
         self.assertEqual(self.mode(), 0o600)
 

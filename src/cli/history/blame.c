@@ -21,6 +21,7 @@
 #include "src/cli/terminal.h"
 #include "src/client/key_calls.h"
 #include "src/client/txn_call.h"
+#include "src/os/private_stdout.h"
 #include "src/os/time_text.h"
 
 #define VERSIONS "10000"
@@ -308,6 +309,7 @@ int blame_run(const struct command_line *c, struct errmsg *em)
     struct key_prefix typed;
     int rc = history_moment(&c->to, "--at", c->at, at, em);
 
+    rc = rc < 0 ? rc : private_stdout_ensure(em);
     if (rc < 0) {
         return rc;
     }

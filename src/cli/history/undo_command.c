@@ -9,6 +9,7 @@
 #include "src/cli/history/archive_undo.h"
 #include "src/cli/history/backup_undo.h"
 #include "src/cli/history/cluster_undo.h"
+#include "src/os/private_stdout.h"
 
 /* Return whether the name is empty, which usually comes from an unset shell
  * variable. In "$url/$folder", that leaves only the slash after the host. */
@@ -62,6 +63,9 @@ int undo_run(const struct command_line *c, struct errmsg *em)
     struct command_line plain = *c;
     int rc = check_name(c, em);
 
+    if (rc == 0 && c->json) {
+        rc = private_stdout_ensure(em); /* only JSON has values in a file */
+    }
     if (rc < 0) {
         return rc;
     }

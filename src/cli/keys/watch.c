@@ -11,6 +11,7 @@
 #include "src/cli/terminal.h"
 #include "src/client/watch_follow.h"
 #include "src/os/platform.h"
+#include "src/os/private_stdout.h"
 
 /* --- printing the changes --- */
 
@@ -276,5 +277,10 @@ static int watch_and_run(const struct command_line *c, struct errmsg *em)
 
 int watch_run(const struct command_line *c, struct errmsg *em)
 {
-    return c->program != nullptr ? watch_and_run(c, em) : print_changes(c, em);
+    if (c->program != nullptr) {
+        return watch_and_run(c, em);
+    }
+    int rc = private_stdout_ensure(em);
+
+    return rc < 0 ? rc : print_changes(c, em);
 }

@@ -25,6 +25,7 @@
 #include "src/cli/transfer/import_secrets.h"
 #include "src/cli/transfer/import_write.h"
 #include "src/cli/terminal.h"
+#include "src/os/private_stdout.h"
 
 struct import {
     const struct command_line *c;
@@ -544,6 +545,9 @@ int import_run(const struct command_line *c, struct errmsg *em)
     im.is_folder = !im.is_stdin && S_ISDIR(st.st_mode);
     int rc = check_flags(&im, em);
 
+    if (rc == 0 && c->json) {
+        rc = private_stdout_ensure(em); /* the plan has the values */
+    }
     if (rc < 0) {
         return rc;
     }
