@@ -211,11 +211,17 @@ class Limits(WithNode):
     def test_too_large(self):
         self.start(max_value_size="1KiB")
         for key in ("/big", "big"):
-            for size, shown in ((1025, "1.0 KiB"), (3000000, "2.9 MiB")):
+            for size, shown, enough in (1025, "1.0 KiB", "1MiB"), (3000000, "2.9 MiB", "3MiB"):
                 self.assertIn(
-                    "%s, with a value of %s, needs a larger --max-value-size" % (key, shown),
+                    "%s, with a value of %s, needs a larger --max-value-size, such as %s" % (key, shown, enough),
                     self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr,
                 )
+
+    def test_advised_size_is_enough(self):
+        text = as_lines([{"key": "/big", "value": "x" * (1536 * 1024 + 1)}])
+        self.start()
+        self.start(max_value_size=re.search(r"such as (\w+)", self.load(text, status=1).stderr)[1])
+        self.load(text)
 
     def test_large_current_values(self):
         self.start(max_value_size="4MiB")

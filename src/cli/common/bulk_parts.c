@@ -293,16 +293,29 @@ static struct bulk_part next_part(const struct bulk_parts *parts,
     return part;
 }
 
+/* Sizes are printed rounded, so a value can seem to have exactly the limit that
+ * it exceeds. We therefore also name a limit that is enough. */
 static int refuse_large_key(const struct bulk_parts *parts,
                             const struct bulk_key *k, struct errmsg *em)
 {
+    size_t enough_mib = size_of(k) / MiB + 1;
     AUTO_BUF shown = {};
+    AUTO_BUF advice = {};
 
+    if (parts->is_etcd) {
+        buf_printf(&advice, "needs a larger --max-request-bytes, such as %zu",
+                   enough_mib * MiB);
+    } else if (k->value.len <= VALUE_SIZE_LIMIT) {
+        buf_printf(&advice, "needs a larger --max-value-size, such as %zuMiB",
+                   min_size(enough_mib, VALUE_SIZE_LIMIT / MiB));
+    } else {
+        buf_printf(&advice, "exceeds the largest --max-value-size, %zuMiB",
+                   VALUE_SIZE_LIMIT / MiB);
+    }
     key_text_put(&shown, k->name);
-    (void)errmsg_text(
-        em, ERR_TOO_LARGE, "%.200s, with a value of %s, needs a larger %s",
-        buf_cstr(&shown), size_text_of(k->value.len).text,
-        parts->is_etcd ? "--max-request-bytes" : "--max-value-size");
+    (void)errmsg_text(em, ERR_TOO_LARGE, "%.200s, with a value of %s, %s",
+                      buf_cstr(&shown), size_text_of(k->value.len).text,
+                      buf_cstr(&advice));
     return ERR_TOO_LARGE;
 }
 
