@@ -14,7 +14,7 @@ from tests.lib.python.commands import client_url, run
 from tests.lib.python.importing import WithNode, as_lines
 from tests.lib.python.keys import b64, delete_all, stored
 from tests.lib.python.settings import ROOT
-from tests.lib.python.terminal import answer
+from tests.lib.python.terminal import answer, at_terminal
 from tests.lib.python.users import ALL_KEYS, add_user, enable_users, token_of
 
 CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
@@ -249,6 +249,14 @@ class Scripts(WithNode):
         self.assertEqual(r.stdout, "61 keys are set\n")
         self.assertNotIn("secret", r.stderr)
         self.assertEqual(set(stored(self.node).values()), {b"old"})
+
+    def test_only_scripts_get_a_count_with_the_unchanged_keys(self):
+        self.start()
+        self.load(as_lines([{"key": "/a", "value": "1"}]))
+        self.assertEqual(run("import", self.url, self.path).stdout, "1 keys are set\n")
+        _, said = at_terminal("import", self.url, self.path)
+        self.assertIn(b"0 keys have changed, and 1 were already up to date\n", said)
+        self.assertNotIn(b"are set", said)
 
     def test_without_the_right_to_read(self):
         with Cluster(1) as c:

@@ -508,8 +508,7 @@ static int carry_out(struct import *im, struct errmsg *em)
         return rc;
     }
     /* We count before we write, because that can replace the plan. */
-    import_report_result(&summary, &im->plan);
-    import_report_changed(&changed, &im->plan);
+    import_report_result(&summary, &changed, &im->plan);
     rc = import_write(&im->plan, &im->parts, em);
     if (rc == 0) {
         print_summary(im, &summary);

@@ -3,6 +3,7 @@
 #include "src/cli/transfer/import_report.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "httpapi/pair_json.h"
 #include "src/base/bounds.h"
@@ -208,27 +209,27 @@ void import_report_forecast(struct buf *b, const struct import_plan *p)
 }
 
 /* Scripts compare the "keys are set" count with the number of keys in their
- * file. So we include unchanged keys in that count. */
-void import_report_result(struct buf *b, const struct import_plan *p)
+ * file, so it includes the unchanged keys. People take it for the number of
+ * changes, so at a terminal they get only the line that tells the two apart. */
+void import_report_result(struct buf *b, struct buf *for_stderr,
+                          const struct import_plan *p)
 {
+    bool is_terminal = isatty(p->c->json ? STDERR_FILENO : STDOUT_FILENO);
     size_t n_skipped = count_skipped(p);
+    size_t n_unchanged = p->n_input - n_skipped - count_changed(p);
 
-    buf_printf(b, "%zu keys are set\n", p->n_input - n_skipped);
+    if (n_unchanged == 0 || !is_terminal) {
+        buf_printf(b, "%zu keys are set\n", p->n_input - n_skipped);
+    }
+    if (n_unchanged > 0) {
+        buf_printf(is_terminal ? b : for_stderr,
+                   "%zu keys have changed, and %zu were already up to date\n",
+                   count_changed(p), n_unchanged);
+    }
     if (p->c->missing) {
         buf_printf(b, "skipped, because they already exist: %zu\n", n_skipped);
     } else if (n_skipped > 0) {
         buf_printf(b, "skipped, because they have a lease: %zu\n", n_skipped);
     }
     put_deletions(b, p, "are");
-}
-
-void import_report_changed(struct buf *b, const struct import_plan *p)
-{
-    size_t n_unchanged = p->n_input - count_skipped(p) - count_changed(p);
-
-    if (n_unchanged > 0) {
-        buf_printf(b,
-                   "%zu keys have changed, and %zu were already up to date\n",
-                   count_changed(p), n_unchanged);
-    }
 }

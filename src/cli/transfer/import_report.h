@@ -24,10 +24,9 @@ MUST_CHECK int import_report_changes(const struct import_plan *p,
 /* Append the numbers of keys that a dry run reports. */
 void import_report_forecast(struct buf *b, const struct import_plan *p);
 
-/* Append the numbers of keys that we report once the plan is carried out. */
-void import_report_result(struct buf *b, const struct import_plan *p);
-
-/* If the input has keys that need no change, append how many others do. */
-void import_report_changed(struct buf *b, const struct import_plan *p);
+/* Append the numbers of keys that we report once the plan is carried out. What
+ * scripts do not expect on stdout goes to `for_stderr`. */
+void import_report_result(struct buf *b, struct buf *for_stderr,
+                          const struct import_plan *p);
 
 #endif /* SRC_CLI_TRANSFER_IMPORT_REPORT_H */
