@@ -17,6 +17,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/transfer/folder_tree.h"
 #include "src/cli/transfer/import_file.h"
@@ -90,7 +91,6 @@ static int take_file(void *import, const struct import_entry *e,
     }
     const char *why = folder_name_problem(as_file(key));
 
-    why = why != nullptr ? why : import_secrets_problem(e, &im->c->to);
     if (why != nullptr) {
         text_put_shown(&im->refused, e->name);
         buf_printf(&im->refused, ": %s\n", why);
@@ -173,6 +173,14 @@ static int read_file(struct import *im, struct errmsg *em)
     return rc;
 }
 
+static int refuse_files(const struct import *im, struct errmsg *em)
+{
+    return errmsg_text(em, ERR_REFUSED,
+                       "the files above cannot be imported, so nothing was "
+                       "changed: move them out of %s",
+                       im->c->words[1]);
+}
+
 static int read_input(struct import *im, struct errmsg *em)
 {
     int rc = im->is_folder
@@ -182,10 +190,7 @@ static int read_input(struct import *im, struct errmsg *em)
     progress_line_clear();
     if (rc == 0 && im->refused.len > 0) {
         (void)fputs(buf_cstr(&im->refused), stderr);
-        return errmsg_text(em, ERR_REFUSED,
-                           "the files above cannot be imported, so nothing was "
-                           "changed: move them out of %s",
-                           im->c->words[1]);
+        return refuse_files(im, em);
     }
     return rc;
 }
@@ -352,6 +357,53 @@ static void warn_unless_files(const struct import *im)
     }
 }
 
+/* In a folder, a credential is there by mistake. But a file of keys is usually
+ * an export, which must stay fit for copying and restoring, whatever its owner
+ * has chosen to store. There we only refuse to write the cluster's own secret.
+ */
+static bool is_forbidden(const struct import *im, const struct bulk_key *k,
+                         enum credential c)
+{
+    return im->is_folder || (c == CREDENTIAL_LIVE_SECRET &&
+                             k->action != BULK_KEEP && k->action != BULK_SPARE);
+}
+
+/* We also name the keys that need no change. A dry run of an export thus finds
+ * the credentials that are already in a cluster. */
+static int check_credentials(const struct import *im, struct errmsg *em)
+{
+    AUTO(import_secrets_release) struct import_secrets secrets = {};
+    size_t skip = im->is_folder ? strlen(target_of(im)) : 0;
+    bool is_refused = false;
+
+    import_secrets_init(&secrets, &im->c->to);
+    for (size_t i = 0; i < im->plan.n_keys; i++) {
+        const struct bulk_key *k = im->plan.keys[i];
+        enum credential c = import_secrets_find(&secrets, k->name, k->value);
+        AUTO_BUF name = {};
+
+        if (c == CREDENTIAL_NONE) {
+            continue;
+        }
+        key_text_put(&name,
+                     (struct bytes){k->name.data + skip, k->name.len - skip});
+        (void)fprintf(stderr, "%s%s: %s\n",
+                      is_forbidden(im, k, c) ? "" : "warning: ",
+                      buf_cstr(&name), import_secrets_reason(c));
+        is_refused |= is_forbidden(im, k, c);
+    }
+    if (!is_refused) {
+        return 0;
+    }
+    return im->is_folder
+               ? refuse_files(im, em)
+               : errmsg_text(em, ERR_REFUSED,
+                             "the secret of this cluster cannot be imported, "
+                             "so nothing was changed: remove its keys from the "
+                             "file, and replace the secret if others could "
+                             "read them");
+}
+
 /* --- making and showing the plan --- */
 
 static int make_plan(struct import *im, struct errmsg *em)
@@ -370,7 +422,8 @@ static int make_plan(struct import *im, struct errmsg *em)
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
     }
-    return import_plan_check(&im->plan, em);
+    rc = check_credentials(im, em);
+    return rc < 0 ? rc : import_plan_check(&im->plan, em);
 }
 
 /* Check that the cluster would accept the plan, and warn of the promises that

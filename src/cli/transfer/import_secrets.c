@@ -1,150 +1,229 @@
-/* See import_secrets.h. */
+/* See import_secrets.h.
+ *
+ * We must find whatever a command would accept as a login file or a secret. So
+ * we pass the content through the same functions as their readers do:
+ * text_file_decode, and then pem_summarize or the derivation of the CA. */
 
 #include "src/cli/transfer/import_secrets.h"
 
 #include <ctype.h>
+#include <sys/stat.h>
 
-#include "src/base/alloc.h"
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/client/http_exchange.h"
 #include "src/client/login_file.h"
 #include "src/modules/tls/secret.h"
-#include "src/os/vfs.h"
+#include "src/modules/tls/tls.h"
+#include "src/server/text_file.h"
 
-/* A secret's file is tiny. A larger file with such lines is a list of hashes.
- */
-constexpr size_t SECRET_FILE_MAX = 4 * KiB;
+/* No credential is shorter than a secret. */
+constexpr size_t SECRET_DIGITS = (size_t)2 * SECRET_BYTES;
 
-/* The CA of a secret is called "raftexample", followed by eight hex digits. */
-static bool is_our_ca(struct bytes name)
+/* --- the CAs of the cluster --- */
+
+/* The connection has already read the file. If it is a pipe, a second read
+ * could wait for ever. */
+static void add_cas_of_file(struct import_secrets *s, const char *path)
 {
-    uint64_t number;
+    AUTO(pem_summary_release) struct pem_summary pem = {};
+    AUTO_BUF text = {};
+    struct stat st;
 
-    return text_is(text_cut(&name, ' '), "raftexample") && name.len == 8 &&
-           text_get_hex(name, &number);
+    if (stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+        text_file_read(path, MiB, &text, nullptr) >= 0) {
+        pem_summarize(buf_bytes(&text), &pem);
+        buf_append(&s->ca_names, pem.ca_names.data, pem.ca_names.len);
+    }
 }
 
-/* The key of some other server is ordinary configuration, so we also require
- * the CA of a secret. */
-static bool is_login(struct bytes text)
+void import_secrets_init(struct import_secrets *s, const struct endpoint *to)
 {
-    constexpr char label[] = "PRIVATE KEY-----";
-    struct pem_summary pem;
-    struct buf lines = {};
-    bool has_our_ca = false;
+    const struct secret *secret = tls_secret(*to->loaded);
 
-    if (text.len == 0 ||
-        memmem(text.data, text.len, label, strlen(label)) == nullptr) {
-        return false;
+    *s = (struct import_secrets){};
+    if (to->login_file != nullptr) {
+        add_cas_of_file(s, to->login_file->path);
     }
-    /* It may be indented, for example inside a file of YAML. */
-    while (text.len > 0) {
-        struct bytes line = text_trim(text_cut(&text, '\n'));
-
-        buf_append(&lines, line.data, line.len);
-        buf_append_byte(&lines, '\n');
+    if (to->tls.ca != nullptr) {
+        add_cas_of_file(s, to->tls.ca);
     }
-    pem_summarize(buf_bytes(&lines), &pem);
-    buf_release(&lines);
-    for (struct bytes rest = buf_bytes(&pem.ca_names); rest.len > 0;) {
-        has_our_ca |= is_our_ca(text_cut(&rest, '\n'));
+    for (size_t i = 0; secret_line_id(secret, i) != 0; i++) {
+        buf_printf(&s->ca_names, "%s\n", secret_ca_name(secret, i));
     }
-    bool is_whole = has_our_ca && pem.has_key;
-
-    pem_summary_release(&pem);
-    return is_whole;
 }
 
-static bool file_has_ca(const char *path, const char *ca)
+void import_secrets_release(struct import_secrets *s)
 {
-    struct pem_summary pem;
-    uint8_t *data;
-    size_t len;
-
-    if (vfs_read_file(vfs_posix(), path, MiB, &data, &len, nullptr) < 0) {
-        return false;
-    }
-    pem_summarize((struct bytes){data, len}, &pem);
-    bool has_ca = pem_summary_has_ca(&pem, ca);
-
-    pem_summary_release(&pem);
-    xfree(data);
-    return has_ca;
+    buf_release(&s->ca_names);
 }
 
-static bool secret_has_ca(const char *path, const char *ca)
+static bool trusts(const struct import_secrets *s, struct bytes ca)
 {
-    struct secret *s = nullptr;
-    bool has_ca = false;
-
-    if (secret_load(path, &s, nullptr) == 0) {
-        for (size_t i = 0; secret_ca_name(s, i) != nullptr; i++) {
-            has_ca |= strcmp(secret_ca_name(s, i), ca) == 0;
+    for (struct bytes rest = buf_bytes(&s->ca_names); rest.len > 0;) {
+        if (bytes_equal(text_cut(&rest, '\n'), ca)) {
+            return true;
         }
     }
-    secret_free(s);
-    return has_ca;
+    return false;
 }
 
-/* Return whether we would accept a member whose certificate is from `ca`. */
-static bool trusts(const struct endpoint *to, const char *ca)
-{
-    return (to->login_file != nullptr &&
-            pem_summary_has_ca(&to->login_file->pem, ca)) ||
-           (to->tls.secret != nullptr && secret_has_ca(to->tls.secret, ca)) ||
-           (to->tls.ca != nullptr && file_has_ca(to->tls.ca, ca));
-}
+/* --- credentials in plain text --- */
 
-/* Remove the hex digits at the start of *text and the byte after them, and
- * return these digits. So we also find a secret in a line such as SECRET=... */
-static struct bytes take_hex_digits(struct bytes *text)
+/* The key of some other server is ordinary configuration. So we also require a
+ * certificate from a secret, or the CA that the operator has given the cluster.
+ */
+static bool has_login(const struct import_secrets *s, struct bytes text)
 {
-    struct bytes word = {text->data, 0};
+    constexpr char label[] = "PRIVATE KEY";
+    AUTO(pem_summary_release) struct pem_summary pem = {};
+    bool has_our_ca = false;
 
-    while (word.len < text->len && isxdigit(text->data[word.len])) {
-        word.len++;
+    if (memmem(text.data, text.len, label, strlen(label)) == nullptr) {
+        return false;
     }
-    size_t n = min_size(word.len + 1, text->len);
+    pem_summarize(text, &pem);
+    for (struct bytes rest = buf_bytes(&pem.ca_names); rest.len > 0;) {
+        has_our_ca |= trusts(s, text_cut(&rest, '\n'));
+    }
+    return pem.has_key && (pem.is_from_secret || has_our_ca);
+}
+
+/* Remove the bytes of one kind from the start of *text, and return them. We
+ * also remove the byte that ends them. */
+static struct bytes take_run(struct bytes *text, int (*is_of_kind)(int))
+{
+    struct bytes run = {text->data, 0};
+
+    while (run.len < text->len && is_of_kind(text->data[run.len])) {
+        run.len++;
+    }
+    size_t n = min_size(run.len + 1, text->len);
 
     *text = (struct bytes){text->data + n, text->len - n};
-    return word;
+    return run;
+}
+
+static bool is_named_secret(struct bytes name)
+{
+    const uint8_t *dot = text_find_last(name, '.');
+
+    return dot != nullptr &&
+           text_is((struct bytes){dot, (size_t)(name.data + name.len - dot)},
+                   ".secret");
 }
 
 /* A secret is 64 hex digits, just like a checksum or an application's own key.
  * We can tell that it is the cluster's by the CA that it stands for. For other
- * clusters, we have only the usual ending of the name. */
-static bool is_secret(struct bytes name, struct bytes text,
-                      const struct endpoint *to)
+ * clusters, we have only the usual ending of the name. We try each run of
+ * digits, so that we also find a line such as SECRET=... */
+static enum credential find_secret(const struct import_secrets *s,
+                                   struct bytes name, struct bytes text)
 {
-    const uint8_t *dot = text_find_last(name, '.');
-    bool is_named =
-        dot != nullptr &&
-        text_is((struct bytes){dot, (size_t)(name.data + name.len - dot)},
-                ".secret");
-    bool is_found = false;
+    bool has_digits = false;
 
-    while (text.len > 0 && !is_found) {
-        struct bytes word = take_hex_digits(&text);
-        struct secret *s = nullptr;
+    while (text.len > 0) {
+        struct bytes run = take_run(&text, isxdigit);
 
-        is_found = word.len == (size_t)2 * SECRET_BYTES &&
-                   secret_parse("", word, &s, nullptr) == 0 &&
-                   (is_named || trusts(to, secret_ca_name(s, 0)));
-        secret_free(s);
+        if (run.len != SECRET_DIGITS) {
+            continue;
+        }
+        has_digits = true;
+        if (s->ca_names.len > 0 &&
+            trusts(s, text_bytes(secret_name_of(secret_id_of(run)).text))) {
+            return CREDENTIAL_LIVE_SECRET;
+        }
     }
-    return is_found;
+    return has_digits && is_named_secret(name) ? CREDENTIAL_OTHER_SECRET
+                                               : CREDENTIAL_NONE;
 }
 
-const char *import_secrets_problem(const struct import_entry *e,
-                                   const struct endpoint *to)
+/* --- encodings --- */
+
+/* Our readers refuse text with zero bytes. But it may be UTF-16 without a byte
+ * order mark, or a tar file, from which others easily get a credential. */
+static void decode_text(struct buf *text)
 {
-    if (e->content.len <= SECRET_FILE_MAX &&
-        is_secret(e->name, e->content, to)) {
-        return "it is the secret of a cluster, with which every reader would "
-               "have all rights";
+    while (text_file_decode("", text, nullptr) < 0) {
+        size_t len = 0;
+
+        for (size_t i = 0; i < text->len; i++) {
+            text->data[len] = text->data[i];
+            len += text->data[i] != '\0';
+        }
+        text->len = len;
     }
-    return is_login(e->content)
-               ? "it is a login file, with which every reader could log in"
-               : nullptr;
+}
+
+static int is_base64(int c)
+{
+    return isalnum(c) || c == '+' || c == '/' || c == '\n';
+}
+
+/* Decode a run of base64. Without padding, the run can go on into the first
+ * word of the next line, and so end in a digit that makes no byte. */
+static bool decode_base64(struct buf *out, struct bytes run)
+{
+    AUTO_BUF digits = {};
+
+    while (run.len > 0) {
+        struct bytes line = text_cut(&run, '\n');
+
+        buf_append(&digits, line.data, line.len);
+    }
+    digits.len -= digits.len % 4 == 1;
+    return text_get_base64(out, buf_bytes(&digits));
+}
+
+static enum credential worse_of(enum credential a, enum credential b)
+{
+    return a > b ? a : b;
+}
+
+enum credential import_secrets_find(const struct import_secrets *s,
+                                    struct bytes name, struct bytes content)
+{
+    AUTO_BUF text = {};
+
+    if (content.len < SECRET_DIGITS) {
+        return CREDENTIAL_NONE;
+    }
+    buf_append(&text, content.data, content.len);
+    decode_text(&text);
+    struct bytes rest = buf_bytes(&text);
+    enum credential found =
+        has_login(s, rest) ? CREDENTIAL_LOGIN_FILE : CREDENTIAL_NONE;
+
+    /* A larger file with such digits is a list of checksums. */
+    if (content.len <= SECRET_FILE_MAX) {
+        found = worse_of(found, find_secret(s, name, rest));
+    }
+    /* Kubernetes' manifests and many pipelines keep files in base64. */
+    while (rest.len > 0) {
+        struct bytes run = take_run(&rest, is_base64);
+        AUTO_BUF decoded = {};
+
+        if (run.len > SECRET_DIGITS && decode_base64(&decoded, run)) {
+            found = worse_of(found,
+                             import_secrets_find(s, name, buf_bytes(&decoded)));
+        }
+    }
+    return found;
+}
+
+const char *import_secrets_reason(enum credential c)
+{
+    switch (c) {
+    case CREDENTIAL_NONE:
+        return nullptr;
+    case CREDENTIAL_LOGIN_FILE:
+        return "it is a login file, with which every reader could log in";
+    case CREDENTIAL_OTHER_SECRET:
+        return "it is the secret of a cluster, in which every reader would "
+               "have all rights";
+    case CREDENTIAL_LIVE_SECRET:
+        return "it is the secret of this cluster, with which every reader "
+               "would have all rights";
+    }
+    UNREACHABLE();
 }

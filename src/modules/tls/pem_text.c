@@ -12,6 +12,7 @@
 #include "src/base/text.h"
 #include "src/modules/tls/certificate.h"
 #include "src/modules/tls/name_field.h"
+#include "src/modules/tls/secret.h"
 #include "src/server/redact_secrets.h"
 
 /* Append the common name, in a form that is safe to print. */
@@ -30,6 +31,7 @@ static void add_certificate(struct pem_summary *s, const uint8_t *der, long len)
     if (cert == nullptr) {
         return;
     }
+    s->is_from_secret |= secret_issuer_of(cert) != 0;
     if (X509_check_ca(cert) != 0) {
         put_name(&s->ca_names, cert);
         buf_append_byte(&s->ca_names, '\n');

@@ -9,6 +9,7 @@
 
 struct pem_summary {
     bool has_key;
+    bool is_from_secret; /* a certificate names a secret's CA as its issuer */
     /* The common name of the first certificate that is not a CA's, or "" if
      * there is none. It is valid between the two Unix times. */
     struct buf holder;

@@ -1,6 +1,7 @@
 /* See secret.h. */
 
 /* Include OpenSSL first: it uses names that src/base/banned.h forbids. */
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
@@ -23,8 +24,7 @@
 #include "src/server/redact_secrets.h"
 #include "src/server/text_file.h"
 
-#define FILE_MAX (4 * KiB)
-#define DIGITS   ((size_t)2 * SECRET_BYTES)
+#define DIGITS ((size_t)2 * SECRET_BYTES)
 
 static_assert(SECRET_NAME_MAX == CERTIFICATE_NAME_MAX, "a name must fit");
 
@@ -49,42 +49,73 @@ struct secret {
 
 /* --- deriving the CA --- */
 
-/* The secret is random, so one HMAC is enough to derive a key. We pass the
- * result to OpenSSL as an ECPrivateKey [RFC 5915] without its public half,
- * which OpenSSL then computes.
+/* The secret is random, so one HMAC is enough to derive a private key.
  *
  * Changing anything here would make all existing logins invalid. */
+static void derive_scalar(struct bytes digits,
+                          uint8_t out[SHA256_DIGEST_LENGTH])
+{
+    static const char purpose[] = "raftexample ca 1";
+    uint8_t lower[DIGITS];
+
+    ASSERT(digits.len == sizeof(lower));
+    for (size_t i = 0; i < digits.len; i++) {
+        lower[i] = (uint8_t)tolower(digits.data[i]);
+    }
+    const uint8_t *mac =
+        HMAC(EVP_sha256(), lower, (int)digits.len, (const uint8_t *)purpose,
+             strlen(purpose), out, nullptr);
+    ASSERT(mac != nullptr);
+    out[0] &= 0x7f; /* stay below the order of the curve */
+    OPENSSL_cleanse(lower, sizeof(lower));
+}
+
+/* We pass the key to OpenSSL as an ECPrivateKey [RFC 5915] without its public
+ * half, which OpenSSL then computes. */
 static EVP_PKEY *derive_key(struct bytes digits)
 {
     enum {
         KEY_AT = 7,
         CURVE_AT = KEY_AT + 32
     };
-    static const char purpose[] = "raftexample ca 1";
     static const uint8_t version[] = {0x30, 0x31, 2, 1, 1, 0x04, 32};
     static const uint8_t p256[] = {0xa0, 0x0a, 0x06, 0x08, 0x2a, 0x86,
                                    0x48, 0xce, 0x3d, 0x03, 0x01, 0x07};
     uint8_t der[CURVE_AT + sizeof(p256)];
-    uint8_t lower[DIGITS];
     const uint8_t *p = der;
 
-    ASSERT(digits.len == sizeof(lower));
-    for (size_t i = 0; i < digits.len; i++) {
-        lower[i] = (uint8_t)tolower(digits.data[i]);
-    }
     memcpy(der, version, sizeof(version));
+    derive_scalar(digits, der + KEY_AT);
     memcpy(der + CURVE_AT, p256, sizeof(p256));
-    const uint8_t *mac =
-        HMAC(EVP_sha256(), lower, (int)digits.len, (const uint8_t *)purpose,
-             strlen(purpose), der + KEY_AT, nullptr);
-    ASSERT(mac != nullptr);
-    der[KEY_AT] &= 0x7f; /* stay below the order of the curve */
 
     EVP_PKEY *key = d2i_PrivateKey(EVP_PKEY_EC, nullptr, &p, sizeof(der));
     ASSERT(key != nullptr);
     OPENSSL_cleanse(der, sizeof(der));
-    OPENSSL_cleanse(lower, sizeof(lower));
     return key;
+}
+
+/* An import asks this for every checksum in its input. So we compute only the
+ * public key, without OpenSSL's slow decoders and without a certificate. */
+uint64_t secret_id_of(struct bytes digits)
+{
+    uint8_t scalar[SHA256_DIGEST_LENGTH];
+    uint8_t encoded[65];
+
+    derive_scalar(digits, scalar);
+    EC_GROUP *curve = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+    EC_POINT *point = EC_POINT_new(curve);
+    BIGNUM *key = BN_bin2bn(scalar, sizeof(scalar), nullptr);
+    bool ok = point != nullptr && key != nullptr &&
+              EC_POINT_mul(curve, point, key, nullptr, nullptr, nullptr) == 1 &&
+              EC_POINT_point2oct(curve, point, POINT_CONVERSION_UNCOMPRESSED,
+                                 encoded, sizeof(encoded), nullptr) > 0;
+
+    ASSERT(ok);
+    BN_clear_free(key);
+    EC_POINT_free(point);
+    EC_GROUP_free(curve);
+    OPENSSL_cleanse(scalar, sizeof(scalar));
+    return secret_id_of_key(encoded + 1);
 }
 
 /* The CA is named after the start of its public key. Verifiers look up a CA by
@@ -256,7 +287,7 @@ static int read_file(const char *path, struct buf *text, struct errmsg *em)
                            "run chmod o= %s",
                            path, path);
     }
-    rc = text_file_read(path, FILE_MAX, text, em);
+    rc = text_file_read(path, SECRET_FILE_MAX, text, em);
     /* text_file_read adds a line break to an empty text. */
     if (rc >= 0 && S_ISFIFO(st.st_mode) && text_is(buf_bytes(text), "\n")) {
         return errmsg_text(

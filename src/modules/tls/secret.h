@@ -30,6 +30,9 @@ struct x509_st;    /* X509 */
  * which are probably two secrets that have lost their line break. */
 #define SECRET_BYTES 32
 
+/* The size of the largest file that we read as a secret, in bytes. */
+#define SECRET_FILE_MAX 4096
+
 /* Append a new random secret to `out`, as one line. */
 void secret_generate(struct buf *out);
 
@@ -58,6 +61,9 @@ const char *secret_ca_name(const struct secret *s, size_t line);
 
 /* Like secret_ca_name, but return the id, or 0. `s` may be NULL. */
 uint64_t secret_line_id(const struct secret *s, size_t line);
+
+/* Return the id that the 64 hex `digits` would have as a secret. */
+uint64_t secret_id_of(struct bytes digits);
 
 /* Append the CA certificate of each line to `out`, in PEM form. */
 void secret_put_cas(const struct secret *s, struct buf *out);
