@@ -4,6 +4,7 @@ tests/faults/procedures have the slower procedures."""
 
 import ast
 import glob
+import json
 import os
 import pathlib
 import re
@@ -111,7 +112,7 @@ class Guides(Guide):
     @follows("upgrade.md", "Rolling restart")
     @follows("backup.md", "Daily backups")
     @follows("secure.md", "Refusals", "Change rights", "See who has access")
-    @follows("from-consul.md", "Copy the keys")
+    @follows("from-consul.md", "Copy the keys", "Go back to Consul")
     def test_three_machines(self):
         self.set_up_three()
         self.give_out_logins()
@@ -131,6 +132,19 @@ class Guides(Guide):
 
         self.you.write("consul.json", '[{"key": "config/workers", "flags": 0, "value": "OA=="}]')
         self.you.type(*blocks("from-consul.md", "Copy the keys"))
+        self.go_back_to_consul()
+
+    def go_back_to_consul(self):
+        """A function stands in for Consul, and prints what it would import."""
+        self.you.type(r"consul() { cat; }; printf '\377' | raftexample put /config/logo")
+        self.you.type("raftexample put /config/lock me --ttl 1h")
+        self.assertEqual(
+            json.loads(self.you.type(*blocks("from-consul.md", "Go back to Consul"))),
+            [
+                {"key": "config/" + name, "flags": 0, "value": value}
+                for name, value in (("logo", "/w=="), ("size", "bGFyZ2U="), ("workers", "OA=="))
+            ],
+        )
 
     def change_rights(self):
         grant, revoke = self.filled_in(*blocks("secure.md", "Change rights")).splitlines()

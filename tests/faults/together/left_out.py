@@ -19,7 +19,9 @@ LEFT_OUT = {
         ("import.md",),
         ("monitoring.md", "At a glance", "Health checks", "Leaving out a check"),
     ],
-    "This is one more import, which tests/process/test_guides.py runs on such a cluster.": [("from-consul.md",)],
+    "These are an import and an export, which tests/process/test_guides.py runs on such a cluster.": [
+        ("from-consul.md",)
+    ],
     "These build the program, which takes minutes. We install one that is already built.": [("install.md",)],
     "The nodes have fixed ids, run in pods, or begin as etcd.": [
         ("fixed-ids.md",),
