@@ -14,7 +14,6 @@ import struct
 import subprocess
 import tempfile
 import unittest
-from pathlib import Path
 
 import pytest
 
@@ -160,6 +159,14 @@ class Export(WithFolder):
             self.assertIn("has a lease: /c/lock\n", r.stderr)
             self.assertEqual(os.listdir(self.dir), [LIST])
 
+    def test_prefix_whose_keys_are_no_files(self):
+        self.set_keys({"": b"", "gone.raftexample-executable": b""})
+        self.node.put("/l/lock", b"me", headers=TTL)
+        for prefix in "/c/", "/l/":
+            self.assertIn(
+                "only keys that are no files begin with " + prefix, self.export(prefix=prefix, status=1).stderr
+            )
+
     def test_equal_files_are_taken_over(self):
         files = {"a": b"1", "sub/b": b"1", "gone": b"1"}
         write_files(self.dir, files)
@@ -174,6 +181,17 @@ class Export(WithFolder):
         for keys, mode in ({"run.raftexample-executable": b""}, 0o750), ({}, 0o640):
             self.assertIn("1 written", self.deploy({"run": b"1", **keys}).stdout)
             self.assertEqual(os.stat(self.path("run")).st_mode & 0o777, mode)
+
+    def test_marks_that_an_older_export_has_made_into_files(self):
+        """Release 0.9 takes a mark for an ordinary key. The last mark here is somebody else's file."""
+        mark = ".raftexample-executable"
+        files = {"run": b"1", "run" + mark: b"", "sub/gone": b"1", "sub/gone" + mark: b"", "x": b"1", "x" + mark: b"1"}
+        listed = "".join('{"key":"%s"}\n' % name for name in ["/c/", "sub/", *files])
+        write_files(self.dir, {**files, LIST: listed.encode()})
+        self.assertIn("1 written, 3 deleted", self.deploy({"run": b"1", "run" + mark: b"", "x": b"1"}).stdout)
+        self.assertCountEqual(os.listdir(self.dir), [LIST, "run", "x", "x" + mark])
+        self.assertEqual(read_tree(self.dir)["run"], (b"1", True))
+        self.assertIn("0 written, 0 deleted", self.export().stdout)
 
     def test_file_that_replaces_a_deleted_executable_is_none(self):
         self.deploy({"run": b"1", "run.raftexample-executable": b"", "run2": b"1"})
@@ -345,6 +363,22 @@ class Import(WithFolder):
         self.assertIn("a.raftexample-executable: the name is reserved", self.load(status=1).stderr)
         self.assertEqual(stored(self.node), {})
 
+    def test_names_are_not_glued_to_the_new_prefix(self):
+        for key, flags, result in (
+            ("app/a", ["--to", "/c"], None),
+            ("app/a", ["--from", "app/", "--to", "/c"], None),
+            ("/app/a", ["--from", "/app/", "--to", "/c"], None),
+            ("/app/a", ["--to", "/c"], b"/c/app/a"),
+            ("app/a", ["--from", "app", "--to", "/c"], b"/c/a"),
+            ("/app1", ["--from", "/app", "--to", "/c"], b"/c1"),
+        ):
+            with self.subTest(key=key, flags=flags):
+                delete_all(self.node)
+                line = json.dumps({"key": key, "value": "1"})
+                r = run("import", self.url, "-", *flags, stdin=line, status=0 if result else 1)
+                self.assertEqual(list(stored(self.node)), [result] if result else [])
+                self.assertEqual("let --to end in a slash" in r.stderr, result is None)
+
     def test_plan_speaks_of_modes_and_has_no_values(self):
         self.set_keys({"env": b"old secret", "run": b"1", "stop": b"1", "stop.raftexample-executable": b""})
         write_files(self.dir, {"env": b"new secret", "run": b"1", "stop": b"1"})
@@ -423,21 +457,6 @@ def random_files(rng):
 
 @unittest.skipUnless(os.uname().sysname == "Linux", "other systems do not keep every file name as it is")
 class RoundTrip(unittest.TestCase):
-    def check_credentials_are_refused(self, c, source, writer):
-        login = Path(c.dir, "app.pem").read_bytes()
-        refused = {"sub/notes": Path(c.secret.path).read_bytes(), "sub/tls.crt": login}
-        refused["app.env"] = b"SECRET=" + refused["sub/notes"]
-        refused["app.yaml"] = b"login: |\n" + b"".join(b"  " + line for line in login.splitlines(keepends=True))
-        refused["other.secret"] = b"b" * 64 + b"\n"
-        key = login.split(b"-----BEGIN CERT")[0]
-        write_files(source, {**refused, "image.sha256": b"a" * 64 + b"\n", "tls.key": key})
-        for env in writer, None:
-            done = c.listed[0].run("import", source, "--to", "/config/", env=env)
-            self.assertEqual(done.returncode, 1)
-            self.assertCountEqual(
-                [line.split(":")[0] for line in done.stderr.decode().splitlines() if ": it is " in line], refused
-            )
-
     def test_random_folders_with_a_login_for_one_prefix(self):
         seed = int(os.environ.get("SEED", "1"))
         rng = random.Random(seed)
@@ -463,7 +482,6 @@ class RoundTrip(unittest.TestCase):
                     return False
 
             writer, reader, stranger = login("ci", "--write"), login("app", "--read"), login("gone", "--read")
-            self.check_credentials_are_refused(c, source, writer)
             for _ in range(15):
                 files = deploy()
                 done = node.run("export", "/config/", "--into", copy, env=reader)

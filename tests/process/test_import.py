@@ -14,7 +14,7 @@ from tests.lib.python.commands import client_url, run
 from tests.lib.python.importing import WithNode, as_lines
 from tests.lib.python.keys import b64, delete_all, stored
 from tests.lib.python.settings import ROOT
-from tests.lib.python.terminal import answer
+from tests.lib.python.terminal import answer, at_terminal
 from tests.lib.python.users import ALL_KEYS, add_user, enable_users, token_of
 
 CONSUL = os.path.join(ROOT, "tests", "lib", "samples", "exports", "consul-1.7.3.json")
@@ -211,11 +211,17 @@ class Limits(WithNode):
     def test_too_large(self):
         self.start(max_value_size="1KiB")
         for key in ("/big", "big"):
-            for size, shown in ((1025, "1.0 KiB"), (3000000, "2.9 MiB")):
+            for size, shown, enough in (1025, "1.0 KiB", "1MiB"), (3000000, "2.9 MiB", "3MiB"):
                 self.assertIn(
-                    "%s, with a value of %s, needs a larger --max-value-size" % (key, shown),
+                    "%s, with a value of %s, needs a larger --max-value-size, such as %s" % (key, shown, enough),
                     self.load(as_lines([{"key": key, "value": "x" * size}]), status=1).stderr,
                 )
+
+    def test_advised_size_is_enough(self):
+        text = as_lines([{"key": "/big", "value": "x" * (1536 * 1024 + 1)}])
+        self.start()
+        self.start(max_value_size=re.search(r"such as (\w+)", self.load(text, status=1).stderr)[1])
+        self.load(text)
 
     def test_large_current_values(self):
         self.start(max_value_size="4MiB")
@@ -243,6 +249,14 @@ class Scripts(WithNode):
         self.assertEqual(r.stdout, "61 keys are set\n")
         self.assertNotIn("secret", r.stderr)
         self.assertEqual(set(stored(self.node).values()), {b"old"})
+
+    def test_only_scripts_get_a_count_with_the_unchanged_keys(self):
+        self.start()
+        self.load(as_lines([{"key": "/a", "value": "1"}]))
+        self.assertEqual(run("import", self.url, self.path).stdout, "1 keys are set\n")
+        _, said = at_terminal("import", self.url, self.path)
+        self.assertIn(b"0 keys have changed, and 1 were already up to date\n", said)
+        self.assertNotIn(b"are set", said)
 
     def test_without_the_right_to_read(self):
         with Cluster(1) as c:

@@ -17,6 +17,7 @@
 #include "src/base/bounds.h"
 #include "src/base/text.h"
 #include "src/cli/commands.h"
+#include "src/cli/common/key_text.h"
 #include "src/cli/common/progress_line.h"
 #include "src/cli/transfer/folder_tree.h"
 #include "src/cli/transfer/import_file.h"
@@ -25,6 +26,7 @@
 #include "src/cli/transfer/import_secrets.h"
 #include "src/cli/transfer/import_write.h"
 #include "src/cli/terminal.h"
+#include "src/os/private_stdout.h"
 
 struct import {
     const struct command_line *c;
@@ -89,7 +91,6 @@ static int take_file(void *import, const struct import_entry *e,
     }
     const char *why = folder_name_problem(as_file(key));
 
-    why = why != nullptr ? why : import_secrets_problem(e, &im->c->to);
     if (why != nullptr) {
         text_put_shown(&im->refused, e->name);
         buf_printf(&im->refused, ": %s\n", why);
@@ -101,6 +102,17 @@ static int take_file(void *import, const struct import_entry *e,
                               (struct bytes){});
     }
     return 0;
+}
+
+/* Return whether `rest`, which is a whole name in its folder, would run into
+ * the last word of --to. "/a" and "b" would give "/ab". */
+static bool lacks_slash(const struct import *im, struct bytes rest)
+{
+    const struct command_line *c = im->c;
+
+    return (c->from == nullptr || text_ends_in(c->from, "/")) &&
+           c->target != nullptr && !text_ends_in(c->target, "/") &&
+           !text_starts_with(rest, "/");
 }
 
 /* Implements import_key_cb. */
@@ -119,6 +131,10 @@ static int take_line(void *import, struct change_line *l, struct errmsg *)
         (void)snprintf(l->problem, sizeof(l->problem),
                        "its key would get two slashes in a row: let --from end "
                        "in a slash");
+    } else if (lacks_slash(im, rest)) {
+        (void)snprintf(l->problem, sizeof(l->problem),
+                       "its key would follow --to without a slash: let --to "
+                       "end in a slash");
     } else if (l->has_expired) {
         im->n_expired++;
     } else {
@@ -157,6 +173,14 @@ static int read_file(struct import *im, struct errmsg *em)
     return rc;
 }
 
+static int refuse_files(const struct import *im, struct errmsg *em)
+{
+    return errmsg_text(em, ERR_REFUSED,
+                       "the files above cannot be imported, so nothing was "
+                       "changed: move them out of %s",
+                       im->c->words[1]);
+}
+
 static int read_input(struct import *im, struct errmsg *em)
 {
     int rc = im->is_folder
@@ -166,10 +190,7 @@ static int read_input(struct import *im, struct errmsg *em)
     progress_line_clear();
     if (rc == 0 && im->refused.len > 0) {
         (void)fputs(buf_cstr(&im->refused), stderr);
-        return errmsg_text(em, ERR_REFUSED,
-                           "the files above cannot be imported, so nothing was "
-                           "changed: move them out of %s",
-                           im->c->words[1]);
+        return refuse_files(im, em);
     }
     return rc;
 }
@@ -336,6 +357,53 @@ static void warn_unless_files(const struct import *im)
     }
 }
 
+/* In a folder, a credential is there by mistake. But a file of keys is usually
+ * an export, which must stay fit for copying and restoring, whatever its owner
+ * has chosen to store. There we only refuse to write the cluster's own secret.
+ */
+static bool is_forbidden(const struct import *im, const struct bulk_key *k,
+                         enum credential c)
+{
+    return im->is_folder || (c == CREDENTIAL_LIVE_SECRET &&
+                             k->action != BULK_KEEP && k->action != BULK_SPARE);
+}
+
+/* We also name the keys that need no change. A dry run of an export thus finds
+ * the credentials that are already in a cluster. */
+static int check_credentials(const struct import *im, struct errmsg *em)
+{
+    AUTO(import_secrets_release) struct import_secrets secrets = {};
+    size_t skip = im->is_folder ? strlen(target_of(im)) : 0;
+    bool is_refused = false;
+
+    import_secrets_init(&secrets, &im->c->to);
+    for (size_t i = 0; i < im->plan.n_keys; i++) {
+        const struct bulk_key *k = im->plan.keys[i];
+        enum credential c = import_secrets_find(&secrets, k->name, k->value);
+        AUTO_BUF name = {};
+
+        if (c == CREDENTIAL_NONE) {
+            continue;
+        }
+        key_text_put(&name,
+                     (struct bytes){k->name.data + skip, k->name.len - skip});
+        (void)fprintf(stderr, "%s%s: %s\n",
+                      is_forbidden(im, k, c) ? "" : "warning: ",
+                      buf_cstr(&name), import_secrets_reason(c));
+        is_refused |= is_forbidden(im, k, c);
+    }
+    if (!is_refused) {
+        return 0;
+    }
+    return im->is_folder
+               ? refuse_files(im, em)
+               : errmsg_text(em, ERR_REFUSED,
+                             "the secret of this cluster cannot be imported, "
+                             "so nothing was changed: remove its keys from the "
+                             "file, and replace the secret if others could "
+                             "read them");
+}
+
 /* --- making and showing the plan --- */
 
 static int make_plan(struct import *im, struct errmsg *em)
@@ -354,7 +422,8 @@ static int make_plan(struct import *im, struct errmsg *em)
     if (rc < 0) {
         return errmsg_prefix(em, rc, "nothing was changed");
     }
-    return import_plan_check(&im->plan, em);
+    rc = check_credentials(im, em);
+    return rc < 0 ? rc : import_plan_check(&im->plan, em);
 }
 
 /* Check that the cluster would accept the plan, and warn of the promises that
@@ -492,8 +561,7 @@ static int carry_out(struct import *im, struct errmsg *em)
         return rc;
     }
     /* We count before we write, because that can replace the plan. */
-    import_report_result(&summary, &im->plan);
-    import_report_changed(&changed, &im->plan);
+    import_report_result(&summary, &changed, &im->plan);
     rc = import_write(&im->plan, &im->parts, em);
     if (rc == 0) {
         print_summary(im, &summary);
@@ -529,6 +597,9 @@ int import_run(const struct command_line *c, struct errmsg *em)
     im.is_folder = !im.is_stdin && S_ISDIR(st.st_mode);
     int rc = check_flags(&im, em);
 
+    if (rc == 0 && c->json) {
+        rc = private_stdout_ensure(em); /* the plan has the values */
+    }
     if (rc < 0) {
         return rc;
     }
