@@ -33,10 +33,10 @@ class Scripts(unittest.TestCase):
         os.chmod(path, 0o600)
         return path
 
-    def follow_advice(self, result):
+    def follow_advice(self, result, status=0):
         advice = result.stderr.split("to undo this, run:\n")[1]
         r = subprocess.run(["bash", "-c", advice], input=b"", capture_output=True, check=False, timeout=60 * PATIENCE)
-        self.assertEqual(r.returncode, 0, r)
+        self.assertEqual(r.returncode, status, r)
 
     def test_env_file_selects_the_cluster(self):
         for url, status in ((DOWN, 1), ("", 2)):
@@ -120,7 +120,8 @@ class Scripts(unittest.TestCase):
                     loss = run(name, self.url, *flags, "--", key, *([""] if name == "put" else []), status=0)
                     self.assertEqual("--exact" in loss.stderr, name == "put")
                     run("put", self.url, "--", key + "later", name, status=0)
-                    self.follow_advice(loss)
+                    # del has also deleted the longer key. The undo keeps its new value, so it is incomplete.
+                    self.follow_advice(loss, status=1 if name == "del" else 0)
                     self.assertEqual(run("get", self.url, "--", key, status=0).stdout, "good")
                     self.assertEqual(run("get", self.url, "--", key + "later", status=0).stdout, name)
 

@@ -454,7 +454,7 @@ class OwnCluster(Case):
         node = self.c.listed[0]
         restore = ("restore", source, *node.command()[1:])
         said = self.command(*restore, env={}, status=1)
-        self.assertRegex(said, "cannot tell which logins were removed later: .*" + reason)
+        self.assertRegex(said, "cannot tell which credentials were removed later: .*" + reason)
         self.assertEqual(re.findall(r"\n  (\w+): the file", said), names)
         self.assertIn("add --old-logins", said)
         self.assertEqual(at_terminal(*restore, answer=lambda: b"n\n")[0], 1)
