@@ -15,7 +15,7 @@ also written to DIR as bench.txt and, with all rounds, bench.json.
               is a selection that takes a few minutes, `etcd` are all comparisons
               with etcd through its API, `peers` compares with other
               replicated stores, `tls` shows what TLS costs, `manual` has the rows of
-              docs/performance.md, `login` only those of its first table, and
+              docs/performance.md, `login` compares with etcd on secure clusters, and
               `earlier` compares the main rows with --earlier
   --draw-for  measure only as many of these rows as fit into this time, drawn by SEED
   --kills     number of leaders that are killed in each round
