@@ -11,7 +11,7 @@
 #include "src/client/cluster_calls.h"
 #include "src/client/status_calls.h"
 
-#define AWAIT_MS 1000 /* for each member */
+#define AWAIT_MS 1000 /* for each call to a member */
 
 static void text_set_add(struct text_set *set, const char *text)
 {
@@ -85,8 +85,8 @@ void user_members_release(struct user_members *m)
 
 /* --- waiting for a change --- */
 
-/* Return whether the member `m` has applied all changes so far. */
-static bool confirms(const struct command_line *c, const Etcd__Member *m)
+static bool confirms_at_once(const struct command_line *c,
+                             const Etcd__Member *m)
 {
     /* This call begins with a linearizable read. */
     const struct http_call call = {.method = "POST",
@@ -110,6 +110,19 @@ static bool confirms(const struct command_line *c, const Etcd__Member *m)
      */
     return json_field_u64(header, "member_id") == m->id ||
            a.refusal == REFUSAL_ENDED;
+}
+
+/* Return whether the member `m` has applied all changes so far. If we have
+ * removed our own credentials, and it applies that during our call, it may just
+ * close the connection. So we ask twice. */
+static bool confirms(const struct command_line *c, const Etcd__Member *m)
+{
+    for (int i = 0; i < 2; i++) {
+        if (confirms_at_once(c, m)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void warn_of_member(const Etcd__Member *m)
