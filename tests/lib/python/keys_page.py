@@ -154,8 +154,13 @@ class Page(unittest.TestCase):
         wait_for(lambda: self.rows() == list(names), "the tree to show %s" % (names,))
 
     def choose(self, name):
-        wait_for(lambda: name in self.rows(), "the row " + name)
-        self.browser.run("document.querySelectorAll('#tree li')[%d].click()" % self.rows().index(name))
+        """The tree can change at any moment, so one script both finds the row and clicks it."""
+        script = """(() => {
+            const row = [...document.querySelectorAll('#tree .name')].find((name) => name.textContent === %s);
+            row?.closest('li').click();
+            return row !== undefined;
+        })()"""
+        wait_for(lambda: self.browser.run(script % json.dumps(name)), "the row " + name)
 
     def value(self):
         return self.browser.run("document.querySelector('#value')?.value")
