@@ -100,6 +100,20 @@ static bool seems_ended(const struct place *p, const struct place_file *f,
     return true;
 }
 
+/* Like record_descends. But a repeated restore can get the id of the first
+ * attempt, and what was restored from that one is not its descendant. The
+ * attempts differ in their first revision, which copies of a cluster share. */
+static bool is_descendant(const struct record *r, const struct record *own)
+{
+    for (; r != NULL; r = r->parent) {
+        if (strcmp(r->cluster, own->cluster) == 0 &&
+            r->states[0].point.revision == own->states[0].point.revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Return whether `f` is of a cluster of our family that has been silent for its
  * period. Our own descendants only count if no client has written a key, as
  * far as the archive shows. */
@@ -107,7 +121,7 @@ static bool is_left_over(const struct tenant *t, const struct place_file *f)
 {
     const struct record *of = f->record;
 
-    if (record_has_key_write(of, f->state) && record_descends(of, t->record)) {
+    if (record_has_key_write(of, f->state) && is_descendant(of, t->record)) {
         return false;
     }
     return strcmp(record_original(of), record_original(t->record)) == 0 &&
