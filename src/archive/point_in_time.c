@@ -358,6 +358,7 @@ static int check_selection(const struct reading *r, struct errmsg *em)
 
 static int read_claims(struct reading *r, struct errmsg *em)
 {
+    ASSERT(r->choice.claims.n > 0);
     if (r->q->cb != nullptr) {
         return read_changes(r, em);
     }

@@ -56,11 +56,11 @@ static void shuffle_given(struct endpoint_ring *ring)
 void endpoint_ring_init(struct endpoint_ring *ring, char *const *given,
                         size_t n_given, uint64_t seed)
 {
-    ASSERT(n_given > 0);
     *ring = (struct endpoint_ring){.seed = seed};
     for (size_t i = 0; i < n_given; i++) {
         add(ring, text_bytes(given[i]));
     }
+    ASSERT(ring->n > 0);
     shuffle_given(ring);
     ring->current = xstrdup(ring->urls[0]);
 }

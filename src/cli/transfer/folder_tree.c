@@ -49,8 +49,10 @@ struct folder_entry *folder_tree_find(const struct folder_tree *t,
 static struct folder_entry *find_or_add(struct folder_tree *t,
                                         struct bytes name)
 {
-    struct folder_entry *e =
-        name.len == 0 ? &t->top : folder_tree_find(t, name);
+    if (name.len == 0) {
+        return &t->top;
+    }
+    struct folder_entry *e = folder_tree_find(t, name);
 
     if (e != nullptr) {
         return e;
