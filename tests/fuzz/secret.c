@@ -26,7 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     buf_append(&text, data, len);
     rc = text_file_decode("file", &text, &em);
-    rc = rc < 0 ? rc : secret_parse("file", buf_bytes(&text), &s, &em);
+    rc = rc < 0 ? rc : secret_parse("file", buf_bytes(&text), nullptr, &s, &em);
     if (rc < 0) {
         ASSERT(s == NULL);
         check_message(em.text);

@@ -236,7 +236,7 @@ static int add_lines(struct secret *s, const char *path, struct bytes text,
     return 0;
 }
 
-static int parse(const char *path, struct bytes text,
+int secret_parse(const char *path, struct bytes text,
                  const struct secret *known, struct secret **out,
                  struct errmsg *em)
 {
@@ -249,12 +249,6 @@ static int parse(const char *path, struct bytes text,
     }
     *out = s;
     return 0;
-}
-
-int secret_parse(const char *path, struct bytes text, struct secret **out,
-                 struct errmsg *em)
-{
-    return parse(path, text, nullptr, out, em);
 }
 
 /* Return whether a file with this mode is open to all users by mistake.
@@ -309,7 +303,7 @@ int secret_load_sharing(const char *path, const struct secret *known,
     int rc = read_file(path, &text, em);
 
     if (rc >= 0) {
-        rc = parse(path, buf_bytes(&text), known, out, em);
+        rc = secret_parse(path, buf_bytes(&text), known, out, em);
         OPENSSL_cleanse(text.data, text.len);
     }
     return rc;

@@ -52,10 +52,11 @@ MUST_CHECK int secret_load(const char *path, struct secret **out,
 MUST_CHECK int secret_load_sharing(const char *path, const struct secret *known,
                                    struct secret **out, struct errmsg *em);
 
-/* Like secret_load, for the lines that text_file_read has returned. `path` is
- * only used in error messages. */
+/* Like secret_load_sharing, for the lines that text_file_read has returned.
+ * `path` is only used in error messages. */
 MUST_CHECK int secret_parse(const char *path, struct bytes text,
-                            struct secret **out, struct errmsg *em);
+                            const struct secret *known, struct secret **out,
+                            struct errmsg *em);
 
 void secret_free(struct secret *s); /* does nothing if `s` is NULL */
 

@@ -172,7 +172,8 @@ static void save_cas(const char *name, const char *lines)
     struct buf pem = {0};
     struct secret *s;
 
-    assert_int_equal(secret_parse("lines", text_bytes(lines), &s, NULL), 0);
+    assert_int_equal(
+        secret_parse("lines", text_bytes(lines), nullptr, &s, NULL), 0);
     secret_put_cas(s, &pem);
     (void)save(name, buf_cstr(&pem), 0600);
     buf_release(&pem);
@@ -189,7 +190,8 @@ TEST(test_known_secret_lends_only_the_lines_of_the_file)
     struct secret *both;
     struct secret *replaced;
 
-    assert_int_equal(secret_parse("", text_bytes(OLD), &known, nullptr), 0);
+    assert_int_equal(
+        secret_parse("", text_bytes(OLD), nullptr, &known, nullptr), 0);
     secret_put_cas(known, &known_ca);
     assert_int_equal(secret_load_sharing(save("secret", NEW "\n" OLD, 0600),
                                          known, &both, nullptr),
@@ -330,7 +332,8 @@ static struct tls *open_chain(struct port *p, const char *lines,
     struct buf pem = {0};
     struct secret *s;
 
-    assert_int_equal(secret_parse("lines", text_bytes(lines), &s, NULL), 0);
+    assert_int_equal(
+        secret_parse("lines", text_bytes(lines), nullptr, &s, NULL), 0);
     secret_issue(s, &h, &pem, fingerprint);
     secret_put_chain(s, &pem);
     (void)save("shop.pem", buf_cstr(&pem), 0600);
