@@ -288,6 +288,13 @@ class Pipelines(Case):
         self.same("raftexample undo /prices/tea --to 2 --yes || echo $?", prices)
         self.same("call -X POST -H 'X-Undo-To: 2' -H 'X-Longer-Names: true' $url/prices/tea", prices)
 
+    def test_undo_of_a_key_that_has_changed_again(self):
+        setup = ONE_NODE + "for revision in $(seq 2 43); do put /config/a $revision; done"
+        self.refused("Check undos", "/config/a", "raftexample undo /config/ --to 41 --until 42 --yes", setup)
+        dry_run = run(BINARY, setup, step_of_changelog("Check undos"))
+        self.assertIn("/config/a", dry_run.output + dry_run.errors)
+        self.assertEqual(dry_run.keys, dry_run.keys_before)
+
     def test_slash_alone(self):
         setup = ONE_NODE + "put /a 1; put /a 2\n"
         for script in "raftexample del %s --prefix --yes", "raftexample undo %s --to 2 --yes":
@@ -410,6 +417,25 @@ class Logins(Case):
             self.SHOP,
             step_of_changelog("Grant rights").strip() + use,
         )
+
+    def test_expiry(self):
+        """The default of the last release was one year."""
+        expiry = " >/dev/null\nfor days in 360 370; do openssl x509 -in shop.pem -checkend $((days * 86400)) -noout || :; done"
+        old = run(OLD, ONE_NODE_WITH_SECRET, "raftexample user add shop --write /shop/" + expiry)
+        self.assertEqual(old.output, "Certificate will not expire\nCertificate will expire\n")
+        self.assert_like(old, run(BINARY, self.SHOP, step_of_changelog("Ask for expiry").strip() + expiry))
+
+    def test_leaked_login_file_is_replaced(self):
+        _, replace = printed.blocks(old_manual.steps()["Replace leaked credentials"])
+        use = "for file in leaked shop; do raftexample put /shop/a 1 --login $file.pem >&2 && echo $file; done"
+        new = run(BINARY, self.SHOP + "cp shop.pem leaked.pem", "{ %s\n} >&2\n%s" % (replace, use))
+        self.assertEqual((new.status, new.output), (0, "shop\n"), new.errors)
+
+    def test_leaked_secret_is_found(self):
+        search, _ = printed.blocks(old_manual.steps()["Replace leaked credentials"])
+        self.assertEqual(run(BINARY, self.SHOP, search).status, 0)
+        new = run(BINARY, self.SHOP + 'raftexample put /config/oops "$(<cluster.secret)"', search)
+        self.assertIn("/config/oops", new.errors)
 
     def test_backup_with_logins(self):
         setup = (
