@@ -166,7 +166,9 @@ def parts_of_an_import(stage, n):
 
 @row()
 def operations_that_read(stage, n):
-    fill(stage, n)
+    """A long response takes two passes over the keys, and a short one only one. With these values,
+    the responses of both sizes are long."""
+    put_all(stage, ({2: {1: key(i), 2: b"x" * 300}} for i in range(n)))
     repeat_txn(stage, {2: [{1: {1: key(i)}} for i in range(n)]}, n)
 
 
