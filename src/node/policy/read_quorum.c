@@ -55,10 +55,9 @@ static bool is_confirmed(const struct raftnode *rn, uint64_t position)
 /* Return whether we can do without the response of member `id`. A learner's
  * response never counts. While the voters change through a joint configuration,
  * there are two quorums, and we simply ask everybody. */
-static bool is_spare(const struct raftnode *rn, uint64_t id)
+static bool is_spare(const struct raftnode *rn, uint64_t id,
+                     const struct read_quorum_member *to)
 {
-    const struct read_quorum_member *to = member(rn, id);
-
     if (rn->conf_state.voters_outgoing.n > 0) {
         return false;
     }
@@ -95,7 +94,7 @@ bool read_quorum_hold(struct raftnode *rn, struct raft_message *m)
     if (position == 0 || to == nullptr || rn->cfg.read_timer.start == nullptr) {
         return false;
     }
-    to->has_held = !q->asks_all && is_spare(rn, m->to);
+    to->has_held = !q->asks_all && is_spare(rn, m->to, to);
     if (!to->has_held) {
         return false;
     }
@@ -155,6 +154,7 @@ bool read_quorum_take_overdue(struct raftnode *rn, struct raft_message *out)
         struct read_quorum_member *to =
             member(rn, roster_at(&rn->roster, i).id);
 
+        ASSERT(to != nullptr);
         if (to->has_held) {
             to->has_held = false;
             *out = to->held;
