@@ -1,14 +1,23 @@
-/* Decides whose removals of credentials a restore repeats (last_users.h).
+/* Tells a cluster's successor from a copy of it, by their names and times.
  *
  * A cluster that was restored from ours has usually taken over its clients. But
- * it may also be a staging cluster or a trial that shares our archive. That one
- * has its own users and often its own secret, and must not lock our clients
- * out. If we cannot tell, we repeat its removals. */
+ * it may also be a staging cluster or a trial that shares our archive. Its keys
+ * must not pass for ours. It also has its own users and often its own secret,
+ * and must not lock our clients out (last_users.h).
+ *
+ * If we cannot tell, the user has to choose the timeline, and a restore repeats
+ * the removals of credentials. */
 
 #ifndef SRC_ARCHIVE_RELATED_CLUSTERS_H
 #define SRC_ARCHIVE_RELATED_CLUSTERS_H
 
 #include "src/archive/timelines.h"
+
+/* Return whether the names allow that the cluster of `later` has taken over the
+ * clients of `earlier`. A restore under another name makes a copy, which can
+ * only take the place of other copies. */
+bool related_may_succeed(const struct runs *all, const struct run *later,
+                         const struct run *earlier);
 
 struct restored_run {
     const struct runs *all;

@@ -7,6 +7,7 @@
 #include "src/archive/timeline_choice.h"
 
 #include "src/archive/history_walk.h"
+#include "src/archive/related_clusters.h"
 #include "src/archive/restorable_ranges.h"
 #include "src/base/alloc.h"
 #include "src/base/text.h"
@@ -360,8 +361,10 @@ const struct run *choice_latest(const struct choice *c)
     const struct run *latest = runs_latest(c->all, &c->claims);
 
     for (size_t i = 0; latest != nullptr && i < c->claims.n; i++) {
-        if (latest->may_be_trial &&
-            !run_same_cluster(latest, c->claims.items[i])) {
+        const struct run *run = c->claims.items[i];
+
+        if ((latest->may_be_trial && !run_same_cluster(latest, run)) ||
+            !related_may_succeed(c->all, latest, run)) {
             return nullptr;
         }
     }
@@ -378,7 +381,8 @@ bool run_is_replaced(const struct runs *all, const struct run *run,
         struct archive_span span;
 
         if (run_same_cluster(end, later) || !run_same_family(all, end, later) ||
-            !run_precedes(all, end, later)) {
+            !run_precedes(all, end, later) ||
+            !related_may_succeed(all, later, end)) {
             continue;
         }
         if (!later->may_be_trial && run_plain_end(all, later) == nullptr &&

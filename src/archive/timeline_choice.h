@@ -50,7 +50,7 @@ int64_t choice_now(const struct choice *c, const struct run *run);
 
 /* Return the run in c->claims that began after all others had ended. Returns
  * NULL if the user has to choose. That is so if there is no such run, or if it
- * may be only a trial, which replaces no other cluster. */
+ * may be only a trial or a copy under another name (related_clusters.h). */
 const struct run *choice_latest(const struct choice *c);
 
 /* Return the run to which a list of the changes from q->since to q->until leads

@@ -11,6 +11,7 @@
 
 #include "src/archive/timeline_choice.h"
 #include "src/archive/history_walk.h"
+#include "src/archive/related_clusters.h"
 #include "src/base/alloc.h"
 
 /* We check the store's memory use once in this many lines. */
@@ -299,6 +300,7 @@ static const struct run *find_last(const struct loading *l,
             child->origin->point.revision >= l->q->revision &&
             run_precedes(l->all, run, child) &&
             run_parent(l->all, child) == run &&
+            related_may_succeed(l->all, child, run) &&
             run_plain_end(l->all, child) == nullptr) {
             return find_last(l, child);
         }

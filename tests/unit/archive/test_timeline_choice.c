@@ -85,6 +85,65 @@ TEST(test_members_wait_beside_a_drill_whose_urls_are_in_cold_storage)
     expect("ar/" SHOP, LAST, "prod");
 }
 
+static char prod[] = "prod";
+static char staging[] = "staging";
+
+static struct process *restore_as(char *name, const char *cluster,
+                                  const struct process *from, int64_t second)
+{
+    struct process *p = restore(cluster, from, (uint64_t)second * 10);
+
+    p->head.urls = our_url;
+    p->head.name = name;
+    put(p, second, name);
+    finish(p, second + 2);
+    return p;
+}
+
+static struct process *found_prod(void)
+{
+    struct process *p = start(SHOP, nullptr);
+
+    p->head.urls = our_url;
+    p->head.name = prod;
+    put(p, 10, "original");
+    finish(p, 12);
+    return p;
+}
+
+TEST(test_a_cluster_with_another_name_replaces_nothing)
+{
+    struct process *copy = restore_as(staging, BANK, found_prod(), 100);
+
+    expect_self_restore(nullptr);
+    refuse("ar", LAST, 2);
+    (void)restore_as(staging, OTHER, copy, 200);
+    expect_self_restore(nullptr);
+}
+
+TEST(test_a_real_restore_follows_one_with_another_name)
+{
+    struct process *original = found_prod();
+
+    (void)restore_as(staging, BANK, original, 100);
+    (void)restore_as(prod, OTHER, original, 200);
+    expect_self_restore("prod");
+}
+
+TEST(test_a_restored_cluster_may_change_its_name_later)
+{
+    static char renamed[] = "renamed";
+    struct process *p = start(BANK, restore_as(prod, BANK, found_prod(), 100));
+
+    p->head.urls = our_url;
+    p->head.name = renamed;
+    put(p, 110, "written since");
+    finish(p, 112);
+    expect_self_restore("written since");
+    (void)restore_as(renamed, OTHER, p, 200);
+    expect_self_restore("renamed");
+}
+
 /* Members must neither bring back a trial, nor take back a real restore. Until
  * the first write of a key, nothing tells the two apart. */
 TEST(test_members_wait_until_an_earlier_state_has_had_a_write)
