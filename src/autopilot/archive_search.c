@@ -13,6 +13,7 @@
 #include "src/archive/redact.h"
 #include "src/base/alloc.h"
 #include "src/base/flag_names.h"
+#include "src/base/secret_id.h"
 #include "src/base/text.h"
 #include "src/autopilot/members_flag.h"
 #include "src/kv/users.h"
@@ -195,6 +196,30 @@ static enum archive_search_result read_state(struct archive_search *s)
     return ARCHIVE_SEARCH_UNUSABLE;
 }
 
+/* The restored cluster would trust a dropped secret again, although that may
+ * have leaked. So we refuse our --secret if it has such a line. */
+static bool accepts_secret(struct archive_search *s,
+                           const struct last_users *last)
+{
+    const struct users *users = kvstore_users(s->state.store);
+
+    for (size_t line = 0; line < ARRAY_LEN(s->rules.secrets); line++) {
+        uint64_t id = s->rules.secrets[line];
+
+        if ((users != nullptr && secret_set_has(&users->secrets.dropped, id)) ||
+            last_users_have_dropped(last, id)) {
+            explain(s,
+                    "the archive %s is not restored: line %zu of --secret has "
+                    "the secret \"%s\", which the cluster has dropped. Install "
+                    "the cluster's present secret, or a new one from "
+                    "raftexample secret",
+                    s->archive, line + 1, secret_name_of(id).text);
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Like read_state, but without the logins and rights that were removed later.
  * Our cluster may have been restored on other machines, and gone on there. */
 static enum archive_search_result read_without_removed(struct archive_search *s)
@@ -209,6 +234,10 @@ static enum archive_search_result read_without_removed(struct archive_search *s)
         return ARCHIVE_SEARCH_UNUSABLE;
     }
     if (read_state(s) != ARCHIVE_SEARCH_FOUND) {
+        return ARCHIVE_SEARCH_UNUSABLE;
+    }
+    if (!accepts_secret(s, &last)) {
+        archive_state_release(&s->state);
         return ARCHIVE_SEARCH_UNUSABLE;
     }
     const struct users *users = kvstore_users(s->state.store);

@@ -29,6 +29,7 @@ struct archive_search {
     bool may_restore; /* --if-empty restore */
     /* Load the last state into `state`, instead of only searching for it. */
     bool needs_state;
+    struct hello_rules rules; /* has the ids of the lines in our --secret */
 
     /* Set when the search has finished. Read it atomically, and do not touch
      * the fields below until it is true. */

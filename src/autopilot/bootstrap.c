@@ -110,6 +110,9 @@ void bootstrap_look_at_archive(struct supervisor *w, bool needs_state)
         .may_restore = w->cfg.may_restore,
         .needs_state = needs_state,
     };
+    if (w->cfg.rules != nullptr) {
+        f->search.rules = *w->cfg.rules;
+    }
     f->is_looking = true;
     if (w->cfg.run_aside != nullptr) {
         w->cfg.run_aside(archive_search_run, &f->search);

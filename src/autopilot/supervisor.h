@@ -43,6 +43,8 @@ struct supervisor_config {
     const struct age_keys *archive_keys; /* --archive-key, or NULL */
     struct seat_dir *dir;                /* the data directory, already open */
     const char *path; /* absolute path of `dir`, or NULL if it is unknown */
+    /* What we announce, for the ids of our secrets. It may be NULL. */
+    const struct hello_rules *rules;
     struct seat_seam seam;
     /* Runs `work` on another thread. If this is NULL, we read the archive on
      * the calling thread. If it is set, you must not call supervisor_free. */

@@ -296,6 +296,10 @@ class OldCredentials(Case):
                         said, rf"line {len(lines)} of \S+ has the secret .*, which the cluster has dropped"
                     )
                     self.assertFalse(os.path.exists(self.node.data))
+        self.node.start(wait=False, if_empty="restore")
+        self.node.wait_said("line 2 of --secret has the secret")
+        self.node.stop()
+        self.node.wipe()
         self.restore(*earlier, "--old-logins")
         self.node.wipe()
         self.c.write(self.node.name, [self.c.secret])
