@@ -1,6 +1,7 @@
 """`import` does not publish the cluster's secret or a login file, in whatever form they are saved."""
 
 import base64
+import json
 import os
 import tempfile
 import unittest
@@ -26,6 +27,10 @@ WRAPPED = {
     "yaml": lambda text: b"file: |\n" + READABLE["indented"](text),
     "base64": lambda text: base64.encodebytes(text.encode()),
     "manifest": lambda text: b"data:\n  file: %s\nkind: Secret\n" % base64.b64encode(text.encode()).rstrip(b"="),
+    "json": lambda text: json.dumps({"file": text.replace("\n", "\r\n")}).replace("/", "\\/").encode(),
+    "comment": lambda text: "".join("# " + line for line in text.splitlines(keepends=True)).encode(),
+    "joined": lambda text: " ".join(text.split()).encode(),
+    "large": lambda text: text.encode() + b"".join(b"sum: %064d\n" % n for n in range(200)),
     "base64-of-utf-16": lambda text: base64.b64encode(text.encode("utf-16")),
 }
 

@@ -2,7 +2,8 @@
  *
  * We must find whatever a command would accept as a login file or a secret. So
  * we pass the content through the same functions as their readers do:
- * text_file_decode, and then pem_summarize or the derivation of the CA. */
+ * text_file_decode, and then pem_summarize or the derivation of the CA. We also
+ * undo the usual ways to embed such a file in another one. */
 
 #include "src/cli/transfer/import_secrets.h"
 
@@ -70,6 +71,62 @@ static bool trusts(const struct import_secrets *s, struct bytes ca)
 
 /* --- credentials in plain text --- */
 
+static int is_base64(int c)
+{
+    return isalnum(c) || c == '+' || c == '/' || c == '\n';
+}
+
+/* Remove the bytes before the next five dashes from *text, and return them. We
+ * also remove these dashes, and any that follow. */
+static struct bytes take_until_dashes(struct bytes *text)
+{
+    const uint8_t *end = text->data + text->len;
+    const uint8_t *at = memmem(text->data, text->len, "-----", 5);
+    struct bytes before = *text;
+
+    at = at == nullptr ? end : at;
+    before.len = (size_t)(at - before.data);
+    while (at < end && *at == '-') {
+        at++;
+    }
+    *text = (struct bytes){at, (size_t)(end - at)};
+    return before;
+}
+
+/* Append the digits of a PEM block as one line. We leave out escapes such as
+ * \n, and whatever else cannot be base64. */
+static void put_pem_digits(struct buf *out, struct bytes body)
+{
+    for (size_t i = 0; i < body.len; i++) {
+        uint8_t c = body.data[i];
+        bool is_escape = i > 0 && body.data[i - 1] == '\\' && c != '/';
+
+        if ((is_base64(c) || c == '=') && c != '\n' && !is_escape) {
+            buf_append_byte(out, c);
+        }
+    }
+}
+
+/* Append the PEM blocks in `text` in their usual form. In a string of JSON or
+ * in a comment, OpenSSL does not find them, but a person does. */
+static void put_pem_blocks(struct buf *out, struct bytes text)
+{
+    constexpr char begin[] = "BEGIN ";
+
+    while (text.len > 0) {
+        struct bytes line = take_until_dashes(&text);
+
+        if (text_starts_with(line, begin)) {
+            int len = (int)(line.len - strlen(begin));
+            const char *label = (const char *)line.data + strlen(begin);
+
+            buf_printf(out, "-----BEGIN %.*s-----\n", len, label);
+            put_pem_digits(out, take_until_dashes(&text));
+            buf_printf(out, "\n-----END %.*s-----\n", len, label);
+        }
+    }
+}
+
 /* The key of some other server is ordinary configuration. So we also require a
  * certificate from a secret, or the CA that the operator has given the cluster.
  */
@@ -77,12 +134,14 @@ static bool has_login(const struct import_secrets *s, struct bytes text)
 {
     constexpr char label[] = "PRIVATE KEY";
     AUTO(pem_summary_release) struct pem_summary pem = {};
+    AUTO_BUF blocks = {};
     bool has_our_ca = false;
 
     if (memmem(text.data, text.len, label, strlen(label)) == nullptr) {
         return false;
     }
-    pem_summarize(text, &pem);
+    put_pem_blocks(&blocks, text);
+    pem_summarize(buf_bytes(&blocks), &pem);
     for (struct bytes rest = buf_bytes(&pem.ca_names); rest.len > 0;) {
         has_our_ca |= trusts(s, text_cut(&rest, '\n'));
     }
@@ -155,11 +214,6 @@ static void decode_text(struct buf *text)
     }
 }
 
-static int is_base64(int c)
-{
-    return isalnum(c) || c == '+' || c == '/' || c == '\n';
-}
-
 /* Decode a run of base64. Without padding, the run can go on into the first
  * word of the next line, and so end in a digit that makes no byte. */
 static bool decode_base64(struct buf *out, struct bytes run)
@@ -194,10 +248,7 @@ enum credential import_secrets_find(const struct import_secrets *s,
     enum credential found =
         has_login(s, rest) ? CREDENTIAL_LOGIN_FILE : CREDENTIAL_NONE;
 
-    /* A larger file with such digits is a list of checksums. */
-    if (content.len <= SECRET_FILE_MAX) {
-        found = worse_of(found, find_secret(s, name, rest));
-    }
+    found = worse_of(found, find_secret(s, name, rest));
     /* Kubernetes' manifests and many pipelines keep files in base64. */
     while (rest.len > 0) {
         struct bytes run = take_run(&rest, is_base64);

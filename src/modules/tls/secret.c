@@ -26,6 +26,9 @@
 
 #define DIGITS ((size_t)2 * SECRET_BYTES)
 
+/* The size of the largest file that we read as a secret, in bytes. */
+#define SECRET_FILE_MAX 4096
+
 static_assert(SECRET_NAME_MAX == CERTIFICATE_NAME_MAX, "a name must fit");
 
 static const char *const units[] = {

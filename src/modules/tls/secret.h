@@ -35,9 +35,6 @@ struct x509_st;    /* X509 */
  */
 #define SECRET_NEW_LOGIN_ADVICE "get a new one from raftexample user add"
 
-/* The size of the largest file that we read as a secret, in bytes. */
-#define SECRET_FILE_MAX 4096
-
 /* Append a new random secret to `out`, as one line. */
 void secret_generate(struct buf *out);
 
