@@ -287,7 +287,8 @@ static void print_undo_without_end(const struct undo *u)
         undo_advice_put_name(&command, u->prefix.text);
     }
     (void)fflush(stdout);
-    (void)fprintf(stderr, "to revert the later changes too, run:\n  %s\n",
+    (void)fprintf(stderr, "to revert all later changes too%s, run:\n  %s\n",
+                  c.is_exact ? "" : ", even those of other keys",
                   buf_cstr(&command));
 }
 
