@@ -65,7 +65,7 @@ class Replace(procedures.Procedure):
         self.refuses("db3 https://10.0.0.2:12379", 1, "is the URL of member db2")
         # db2 stands for a new member that has joined already.
         for typo in ("db9", "db2"):
-            self.refuses(typo + " https://10.0.0.2:12379", 1, "but member db3 does not answer")
+            self.refuses(typo + " https://10.0.0.2:12379", 1, "db3 does not answer. To replace that one, give")
         self.assertEqual([m["role"] for m in self.machine(1).status()["members"]], ["voter"] * 3)
 
     def test_command_comes_first_and_outlasts_the_leader(self):

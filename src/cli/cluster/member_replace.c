@@ -136,13 +136,14 @@ static bool lists_name(const struct survey_member *m, const char *name)
 }
 
 /* Return whether the new member was started with a --members list that leaves
- * out the old member. */
-static bool was_started_as_successor(const struct replacement *r)
+ * out `old`. */
+static bool was_started_to_replace(const struct replacement *r,
+                                   const struct survey_member *old)
 {
     AUTO(seat_list_release)
     struct seat_list list = member_lists_read(r->successor->status);
 
-    return list.n > 0 && seat_list_find(&list, r->old->listed.url) == nullptr;
+    return list.n > 0 && seat_list_find(&list, old->listed.url) == nullptr;
 }
 
 /* --- checks before the first change --- */
@@ -181,6 +182,14 @@ static int check_none_is_down(const struct replacement *r, struct errmsg *em)
 
         if (m == r->successor || m->listed.is_guest || m->status != nullptr) {
             continue;
+        }
+        if (r->new_id == 0 && !was_started_to_replace(r, m)) {
+            return errmsg_text(
+                em, ERR_INVALID,
+                "there is no old member %s to remove, and %s has joined "
+                "already, but member %s does not answer. To replace that one, "
+                "give its name and the URL of a new machine",
+                r->name, r->url, m->listed.label);
         }
         buf_printf(&ids, "%" PRIu64, m->listed.id);
         if (r->new_id != 0) {
@@ -241,7 +250,7 @@ static int check_name(const struct replacement *r, struct errmsg *em)
             "new member its vote with raftexample member promote",
             r->name, r->c->to.url);
     }
-    if (r->old != nullptr && is_member && !was_started_as_successor(r)) {
+    if (r->old != nullptr && is_member && !was_started_to_replace(r, r->old)) {
         return errmsg_text(
             em, ERR_INVALID,
             "%s is the URL of member %s: give the URL of a new machine. To do "
