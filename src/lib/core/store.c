@@ -36,7 +36,7 @@ static bool changes_members(const struct raft_store *st, uint64_t lo,
                             uint64_t hi)
 {
     struct raft_entry *const *items = entry_queue_items(st->log.ents);
-    uint64_t dummy = items[0]->index;
+    uint64_t dummy = entry_queue_at(st->log.ents, 0)->index;
 
     ASSERT(lo >= dummy && hi <= memory_storage_last_index(&st->log));
     return raft_entries_change_members(items + (lo + 1 - dummy), hi - lo);
