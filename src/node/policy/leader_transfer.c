@@ -206,10 +206,23 @@ bool raftnode_is_handing_over(const struct raftnode *rn)
     return has_transfer(rn) && rn->handover.successor != RAFT_NONE;
 }
 
+/* Return whether the successor's campaign has ended our term, and is not yet
+ * decided. It may need our vote, if another voter has only just restarted. */
+static bool is_successor_campaigning(const struct raftnode *rn)
+{
+    struct core_state now = core_state(rn);
+
+    return rn->handover.term != 0 && now.hard.term == rn->handover.term + 1 &&
+           now.soft.lead == RAFT_NONE && rn->now < rn->handover.deadline;
+}
+
 bool handover_delays_stop(const struct raftnode *rn)
 {
     struct handover t = {.reason = HANDOVER_SHUTDOWN};
 
+    if (is_successor_campaigning(rn)) {
+        return true;
+    }
     return is_node_stopping(rn) && leads_in(rn, rn->term) &&
            choose_successor(rn, &t) != RAFT_NONE;
 }

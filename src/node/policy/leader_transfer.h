@@ -69,7 +69,7 @@ bool handover_begin(struct raftnode *rn, enum handover_reason reason,
 void handover_tick(struct raftnode *rn);
 
 /* Return whether a stopping node should keep running, because it is still the
- * leader and has a suitable successor. */
+ * leader and has a suitable successor, or because that is being elected. */
 bool handover_delays_stop(const struct raftnode *rn);
 
 /* Handle a MsgTransferLeader, in which another member asks to take over.

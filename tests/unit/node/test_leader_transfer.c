@@ -344,6 +344,33 @@ TEST(test_stopping_leader_tries_until_it_succeeds)
     assert_int_equal(raftnode_leader(node_of(c, 1)), 2);
 }
 
+/* The successor may need our vote, which leaves only once it is on our disk. */
+TEST(test_stopping_leader_stays_for_the_election)
+{
+    struct sim_cluster *c = led_by_first(0);
+
+    c->lost = RAFT_MSG_VOTE_RESP;
+    raftnode_drain(c->nodes[1].node);
+    sim_run(c, 2);
+    assert_false(raftnode_is_leader(node_of(c, 1)));
+    assert_false(raftnode_is_drained(node_of(c, 1)));
+    c->lost = 0;
+    sim_run(c, 2);
+    assert_int_equal(raftnode_leader(node_of(c, 1)), 2);
+    assert_true(raftnode_is_drained(node_of(c, 1)));
+}
+
+TEST(test_stopping_leader_does_not_wait_for_a_failed_election)
+{
+    struct sim_cluster *c = led_by_first(0);
+
+    c->lost = RAFT_MSG_VOTE_RESP;
+    raftnode_drain(c->nodes[1].node);
+    sim_run(c, ELECTION_TICKS);
+    assert_int_equal(raftnode_leader(node_of(c, 1)), RAFT_NONE);
+    assert_true(raftnode_is_drained(node_of(c, 1)));
+}
+
 TEST(test_stopping_members_do_not_take_turns)
 {
     struct sim_cluster *c = led_by_first(0);
