@@ -221,6 +221,16 @@ static bool has_just_failed(const struct raftnode *rn)
            now.hard.commit < rawnode_last_entry_id(rn->raw).index;
 }
 
+/* Return why the leader's entries do not reach us. With --members, it ignores
+ * our responses until it has connected to us, which stale DNS can delay. */
+static const char *explain_stall(const struct raftnode *rn)
+{
+    return raftnode_is_connected(rn, rn->soft.lead)
+               ? "heartbeats arrive, but no entries: " LIKELY_CAUSE
+               : "heartbeats arrive, but no entries: the leader has not yet "
+                 "connected to the peer URL of this node";
+}
+
 void stall_tick(struct raftnode *rn)
 {
     struct stall *st = &rn->stall;
@@ -237,7 +247,7 @@ void stall_tick(struct raftnode *rn)
     st->marked_ticks = st->mark == STALL_MARK_NONE ? 0 : st->marked_ticks + 1;
     if (st->marked_ticks == rn->cfg.election_ticks &&
         st->mark == STALL_MARK_NETWORK) {
-        log_warn(rn->lg, "heartbeats arrive, but no entries: " LIKELY_CAUSE);
+        log_warn(rn->lg, "%s", explain_stall(rn));
     }
 }
 
@@ -267,6 +277,6 @@ bool stall_is_unhealthy(const struct raftnode *rn, const char **why)
     }
     *why = rn->stall.mark == STALL_MARK_BEHIND
                ? "this node waits for a snapshot, or for room for entries"
-               : "heartbeats arrive, but no entries: " LIKELY_CAUSE;
+               : explain_stall(rn);
     return rn->stall.marked_ticks >= rn->cfg.election_ticks;
 }

@@ -173,6 +173,10 @@ TEST(test_follower_without_entries_is_not_healthy)
         run(1);
     }
     assert_non_null(strstr(c->nodes[f].last_error, "MTU"));
+    /* Without a connection, we must not blame the MTU. */
+    c->is_undialed[old] = true;
+    assert_non_null(strstr(reason(f), "has not yet connected"));
+    c->is_undialed[old] = false;
     assert_true(still_leads());
     c->mtu[old][f] = 0;
     run(4);
