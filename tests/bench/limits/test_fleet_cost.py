@@ -1,20 +1,16 @@
 """5,000 registered services cost three nodes at most half a core (fleet.py).
 
-So many take minutes to start. We therefore try fewer unless EFFORT or FLEET asks for more, and allow
-the same time for each service."""
-
-import os
+So many take three minutes to start. But fewer would tell us little, because the nodes handle
+renewals in batches: among 500 services, each costs nearly twice as much."""
 
 from tests.lib.python import fleet
 from tests.lib.python.settings import time_for
 
-SERVICES, CORES = 5000, 0.5
-
 
 class FleetCost(fleet.Fleet):
-    n_services = int(os.environ.get("FLEET") or min(time_for(500), SERVICES))
-    seconds = int(os.environ.get("FLEET_SECONDS") or time_for(10))
+    n_services = 5000
+    seconds = time_for(20)
 
     def test_processor_time_of_the_nodes(self):
         _, cores = self.observe()
-        self.assertLess(cores, CORES * len(self.services) / SERVICES)
+        self.assertLess(cores, 0.5)
