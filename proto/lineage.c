@@ -20,6 +20,7 @@ const struct pb_member lineage_mark_fields[] = {
     PB_MEMBER(3, PB_NUMBER, struct mark, n_writes),
     PB_MEMBER(4, PB_NUMBER, struct mark, cluster),
     PB_MEMBER(5, PB_NUMBER, struct mark, revision),
+    PB_MEMBER(6, PB_NUMBER, struct mark, last_index),
     PB_END,
 };
 

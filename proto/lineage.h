@@ -52,6 +52,7 @@ struct mark {
     /* If the node had no epoch, we record its cluster and revision instead. */
     uint64_t cluster;
     uint64_t revision;
+    uint64_t last_index; /* the end of its log; 0 if not recorded */
 };
 
 /* A state that this store was recovered or restored from. Archives and files

@@ -73,6 +73,7 @@ static struct mark own_mark(const struct offline_state *s)
 {
     struct seat_report own = {.cluster = s->identity,
                               .revision = kvstore_revision(s->store),
+                              .last_index = s->index,
                               .lineage = s->lineage};
 
     return report_mark(&own);

@@ -377,9 +377,21 @@ struct mark report_mark(const struct seat_report *r)
     const struct epoch *last = lineage_last(&r->lineage);
 
     if (last == nullptr) {
-        return (struct mark){.cluster = short_id(r), .revision = r->revision};
+        return (struct mark){.cluster = short_id(r),
+                             .revision = r->revision,
+                             .last_index = r->last_index};
     }
-    return (struct mark){.epoch = last->id, .n_writes = last->n_writes};
+    return (struct mark){.epoch = last->id,
+                         .n_writes = last->n_writes,
+                         .last_index = r->last_index};
+}
+
+/* A node does not sync its commit index. So after a restart, the writes that it
+ * has not applied may include confirmed ones. */
+static bool has_unsure_writes_after(const struct mark *m,
+                                    const struct seat_report *r)
+{
+    return r->n_unsure > 0 && r->last_index > m->last_index;
 }
 
 /* How a node compares with a mark that a recovery has recorded. */
@@ -395,8 +407,9 @@ static enum match match_mark(const struct lineage *recovered,
     const struct lineage *l = &r->lineage;
 
     if (m->epoch == 0) {
-        bool is_within =
-            m->cluster == short_id(r) && r->revision <= m->revision;
+        bool is_within = m->cluster == short_id(r) &&
+                         r->revision <= m->revision &&
+                         !has_unsure_writes_after(m, r);
 
         return is_within ? MATCH_WITHIN : MATCH_NONE;
     }
@@ -407,7 +420,8 @@ static enum match match_mark(const struct lineage *recovered,
         has_epoch_since(l, at + 1, EPOCH_RESTORE)) {
         return MATCH_NONE;
     }
-    if (l->epochs[at].n_writes <= m->n_writes && count_writes(l, at + 1) == 0) {
+    if (l->epochs[at].n_writes <= m->n_writes && count_writes(l, at + 1) == 0 &&
+        !has_unsure_writes_after(m, r)) {
         return MATCH_WITHIN;
     }
     /* A mark of the recovered history itself says nothing about what the

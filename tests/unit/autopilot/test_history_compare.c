@@ -296,6 +296,20 @@ TEST(test_only_a_node_without_own_writes_yields)
     assert_false(report_may_yield(a, b));
 }
 
+/* Such an entry may be a confirmed write whose commit index was not synced. */
+TEST(test_entries_that_a_recovery_has_not_seen_do_not_yield)
+{
+    elect(b);
+    put_keys(b, 1);
+    b->n_unsure = 1;
+    b->last_index++;
+    recover(a, "abc", b);
+    assert_true(report_may_yield(b, a));
+    b->n_unsure++;
+    b->last_index++;
+    assert_false(report_may_yield(b, a));
+}
+
 TEST(test_damaged_files_yield_only_to_their_cluster_or_its_recovery)
 {
     struct seat_report damaged = {.state = SEAT_UNUSABLE,

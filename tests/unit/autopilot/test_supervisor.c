@@ -364,7 +364,8 @@ TEST(test_data_of_the_parent_is_kept)
     const struct epoch *own =
         lineage_last(machine_lineage(cluster->nodes[2].node));
     struct epoch epochs[] = {*own, {.id = 99, .kind = EPOCH_RECOVERY}};
-    struct mark seen = {99, own->id, own->n_writes, 0, 0};
+    struct mark seen = {
+        .recovery = 99, .epoch = own->id, .n_writes = own->n_writes};
 
     set_rival(1, 1)->lineage = (struct lineage){
         .epochs = epochs, .n_epochs = 2, .marks = &seen, .n_marks = 1};

@@ -29,7 +29,7 @@ static void fill(void)
     lineage_begin(&l, (struct epoch){1, EPOCH_RESTORE, 3, 4, 5}, true);
     lineage_begin(&l, (struct epoch){UINT64_MAX, EPOCH_RECOVERY, 6, 7, 8},
                   true);
-    lineage_add_mark(&l, (struct mark){9, 10, 11, 12, 13});
+    lineage_add_mark(&l, (struct mark){9, 10, 11, 12, 13, 99});
     lineage_add_parent(&l, (struct lineage_parent){14, 15, 16, true});
 }
 
@@ -37,7 +37,7 @@ static void expect_filled(const struct lineage *x)
 {
     static const struct epoch epochs[] = {
         {1, EPOCH_RESTORE, 3, 4, 5}, {UINT64_MAX, EPOCH_RECOVERY, 6, 7, 8}};
-    static const struct mark mark = {9, 10, 11, 12, 13};
+    static const struct mark mark = {9, 10, 11, 12, 13, 99};
 
     assert_int_equal(x->n_epochs, 2);
     assert_memory_equal(x->epochs, epochs, sizeof(epochs));
