@@ -412,8 +412,15 @@ class Logins(Commands):
         urls = "%s,127.0.0.1:%d" % (client_url(self.c[1]), free_port())
         watch, holder = self.watch(urls, "--env-file", "env", "/k"), self.hold(urls, "--token", token)
         self.end_token(token)
-        self.assertEqual(self.wait_end(watch, 5), 1)
-        self.assertEqual(self.wait_end(holder, 50), 125)
+
+        def has_ended(command):
+            """A jump of the clock must not overtake the node's answer, or the command names a timeout instead."""
+            self.c[1].status()
+            return not command.is_running()
+
+        self.pass_time_until(lambda: has_ended(watch), 5)
+        self.pass_time_until(lambda: has_ended(holder), 50)
+        self.assertEqual((watch.wait_exit(), holder.wait_exit()), (1, 125))
         for command in watch, holder:
             self.assertIn("does not accept the token", command.log().splitlines()[-1])
 
