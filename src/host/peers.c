@@ -198,6 +198,9 @@ static bool peers_takes_snapshot(void *ctx, uint64_t id)
     return transport_takes_snapshot(((struct host *)ctx)->transport, id);
 }
 
+/* A worker's job may end after the transport has closed, and then still ask the
+ * next two functions. */
+
 static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
 {
     struct host *h = ctx;
@@ -206,12 +209,16 @@ static bool peers_hello(void *ctx, uint64_t id, struct hello *out)
         on_hello(h, out);
         return true;
     }
-    return transport_peer_hello(h->transport, id, out);
+    return h->transport != nullptr &&
+           transport_peer_hello(h->transport, id, out);
 }
 
 static uint64_t peers_round_trip_us(void *ctx, uint64_t id)
 {
-    return transport_round_trip_us(((struct host *)ctx)->transport, id);
+    const struct host *h = ctx;
+
+    return h->transport == nullptr ? 0
+                                   : transport_round_trip_us(h->transport, id);
 }
 
 char *host_check_url(void *, struct bytes url)

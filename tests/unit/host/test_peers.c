@@ -44,3 +44,13 @@ TEST(test_urls_in_the_log_are_those_of_all_releases)
         xfree(taken);
     }
 }
+
+/* A worker's job may end that late, and ask about the peers. */
+TEST(test_no_peer_is_connected_once_the_transport_has_closed)
+{
+    struct host closed = {.id = 1};
+    struct raftnode_peers peers = host_peers(&closed);
+
+    assert_false(peers.hello(peers.ctx, 2, &(struct hello){}));
+    assert_int_equal(peers.round_trip_us(peers.ctx, 2), 0);
+}
