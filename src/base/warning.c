@@ -127,6 +127,7 @@ static const struct warning_kind kinds[N_WARNING_CODES] = {
     },
     [WARNING_REPLACEMENT_WAITS] = {
         .code = "replacement_waits",
+        .weight = WARNING_ALSO_PLANNED, /* a restart while the cluster grows */
     },
     [WARNING_SECRET_CHANGING] = {
         .code = "secret_changing",
