@@ -1,5 +1,6 @@
 /* Goal: members agree on which URLs are valid, and on which lead to the same
- * node. Method: tables of URLs. */
+ * node. A closed host knows no peers. Method: tables of URLs, and a host that
+ * has no transport. */
 
 #include "src/host/host.h"
 
