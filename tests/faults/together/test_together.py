@@ -90,6 +90,8 @@ def share_of(company):
     "age", "busybox", "cron", "dh_installsystemd", "dig", "etcdctl", "nginx", "pgrep", "ping", "prometheus"
 )
 class Together(Company):
+    has_further_rights = False  # shop has got the right that config.md grants
+
     def test_first_company(self):
         self.follow_guides(0)
 
@@ -130,6 +132,7 @@ class Together(Company):
 
         self.deploy_configuration()
         self.report_commits()
+        self.has_further_rights = True
         self.job_checks.append(check)
 
     def check_web_is_followed(self, question, without_web):
@@ -265,7 +268,10 @@ class Together(Company):
     @follows("secure.md", "Users", "Refusals", "Replace a login file")
     def replace_login(self):
         add, use = blocks("secure.md", "Users")
-        self.you.type(add)
+        if self.has_further_rights:
+            self.assertIn("nothing was changed", self.you.type(add, status=1))
+        else:
+            self.you.type(add)
         self.assertEqual(self.you.type(use), "/shop/title\nWelcome\n")
         self.assertIn(
             self.filled_in(*blocks("secure.md", "Refusals")).strip(),
